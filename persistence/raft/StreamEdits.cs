@@ -1,5 +1,4 @@
 using IpvlanActors.Journal.Retention;
-using IpvlanActors.Sqlite;
 using IpvlanActors.Sqlite.Storage;
 using Microsoft.Data.Sqlite;
 

@@ -106,7 +106,7 @@ public sealed record TraceSelection(DirectoryEntry Source, Ip SourceAddress, Dir
     private static (TraceSelection?, Refusal?) Ambiguous(string text, IEnumerable<DirectoryEntry> entries)
     {
         var all = entries.Distinct().ToList();
-        var listed = all.Select(e => $"{e.DisplayName} {e.Addresses.FirstOrDefault().Address}")
+        var listed = all.Select(e => $"{e.DisplayName} {(e.Addresses is [var first, ..] ? first.Address : default)}")
             .Order(StringComparer.Ordinal)
             .Take(MaxListed);
         return Refuse(

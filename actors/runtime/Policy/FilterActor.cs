@@ -70,8 +70,8 @@ internal sealed class FilterActor(NodeContext node, Func<IFilterTables> openTabl
             case ReleaseFilters release:
                 Sender.Tell(new FiltersApplied(_filters.Release(release.Endpoint)));
                 break;
-            case DenialsQuery query:
-                Sender.Tell(_filters.ReadDenials(query));
+            case DenialsQuery:
+                Sender.Tell(_filters.ReadDenials());
                 return;
             case SyncFilters or Signal.Changed or Signal.Tick:
                 (_isRoundDue, _hasTicked) = (true, _hasTicked || message is Signal.Tick);

@@ -195,7 +195,7 @@ internal sealed partial class FilterReconciler : IDisposable
         return true;
     }
 
-    public Result<DenialsReply> ReadDenials(DenialsQuery query)
+    public Result<DenialsReply> ReadDenials()
     {
         try
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Encryption;
@@ -63,6 +64,7 @@ public sealed record ReadModels(HostViewStore View) : IContainerModels
     /// <summary>Waits for a condition on the models, and evaluates it again after any of them has changed.</summary>
     /// <param name="condition">It must not publish a value, because that would wake it again.</param>
     /// <returns>Whether it came true in time.</returns>
+    [SuppressMessage("Performance", "CA1822:Mark members as static", Justification = "Callers wait for these models")]
     public async Task<bool> WaitUntil(Func<bool> condition, Task deadline)
     {
         while (!deadline.IsCompleted)

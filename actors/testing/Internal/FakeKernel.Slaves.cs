@@ -21,7 +21,10 @@ public sealed partial class FakeKernel
         if (
             parent.IsLoopback && ParentObstacle.Find(parent.Observed(), new([], [], [], []), slave.Type) is { } obstacle
         )
+        {
             return Errno.Fault(Errno.EINVAL, operation) with { Text = obstacle.ToRefusal().Text };
+        }
+
         if (sandbox.Links.Exists(l => l.Name == slave.TemporaryName))
             return Errno.Fault(Errno.EEXIST, operation);
         if (sandbox.Links.Exists(l => l.Name == slave.Name))

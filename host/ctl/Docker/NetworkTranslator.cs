@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Networks;
 

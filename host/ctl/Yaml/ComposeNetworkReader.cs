@@ -82,10 +82,13 @@ internal sealed class ComposeNetworkReader
             _values.AddError(Get("attachable")!.Line, "every ipvland network is attachable. Remove 'attachable'.");
         var options = ReadOptions(Get("driver_opts"));
         if (driver == MacvlanOptions.Macvlan && !options.TryAdd("link", driver) && options["link"] != driver)
+        {
             _values.AddError(
                 Get("driver")!.Line,
                 $"driver macvlan conflicts with link: {options["link"]}. Remove one."
             );
+        }
+
         ReadIpam(Get("ipam"), options.GetValueOrDefault("addresses") == "dhcp");
         var ipv6 = _values.ReadBoolean(Get("enable_ipv6"));
         if (ipv6 == false && _subnets.Find(s => s.Contains(':', StringComparison.Ordinal)) is { } subnet)

@@ -163,7 +163,7 @@ internal sealed class FilterSets
         );
     }
 
-    private static Parts<Grant> Fold(IReadOnlyList<Grant> grants, IpFamily family)
+    private static Parts<Grant> Fold(ValueList<Grant> grants, IpFamily family)
     {
         var isFolded = grants.ToLookup(grant =>
             grants.Count > MaxUnfoldedGrants

@@ -58,7 +58,9 @@ internal sealed class ReleasedApi
             request.Path.StartsWithSegments("/v1/access/revoked")
             && request.Headers["Prefer"] == "return=representation"
         )
+        {
             return http.Response.WriteAsync("""{"holder":"x","pendingHosts":[]}""");
+        }
 
         var (status, response) = operation["responses"]!.AsObject().First();
         http.Response.StatusCode = int.Parse(status, System.Globalization.CultureInfo.InvariantCulture);

@@ -88,7 +88,9 @@ public abstract class DoctorTestBase : IDisposable
         var checks = HealthChecks.All.Where(c => names.Contains(c.Name) && c.Runs.HasFlag(Runs.Offline)).ToList();
         var run = CheckRunner.Run(checks, new(Settings(), Scene.View) { Files = Machine }, Runs.Offline);
         Assert.True(run.IsCompleted, "the checks are synchronous");
+#pragma warning disable VSTHRD002 // The task has completed.
         return [.. run.Result];
+#pragma warning restore VSTHRD002
     }
 
     /// <summary>Asserts that exactly one of the findings that leave their name to the runner has this level.</summary>

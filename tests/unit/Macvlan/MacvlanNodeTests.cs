@@ -1,8 +1,4 @@
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Macvlan;

@@ -1,13 +1,9 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Nat;

@@ -1,8 +1,4 @@
-using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Policy;
-using IpvlanActors.Runtime.State;
 using Xunit;
-using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Policy;
 

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Recovery;

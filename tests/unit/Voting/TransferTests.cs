@@ -4,10 +4,8 @@ using IpvlanActors.Journal;
 using IpvlanActors.Journal.Retention;
 using IpvlanActors.Raft;
 using IpvlanActors.Sqlite;
-using IpvlanActors.Sqlite.Storage;
 using IpvlanActors.Tests.Unit.Journal.Retention;
 using IpvlanActors.Tests.Unit.Runtime;
-using Microsoft.Data.Sqlite;
 using Xunit;
 using Wire = IpvlanActors.Raft.Wire;
 

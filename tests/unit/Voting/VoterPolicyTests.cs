@@ -1,9 +1,6 @@
 using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Registry;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Voting;

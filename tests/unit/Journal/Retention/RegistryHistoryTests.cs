@@ -1,14 +1,10 @@
 using IpvlanActors.Daemon.Journal;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Journal.Retention;
 using IpvlanActors.Journal.Transfer;
-using IpvlanActors.Runtime.State;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Recovery;
 using Xunit;
