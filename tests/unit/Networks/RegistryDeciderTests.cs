@@ -15,20 +15,20 @@ public class RegistryDeciderTests
     [Fact]
     public void Repeated_host_registration_is_recorded_only_if_the_name_changes()
     {
-        Assert.Equal([new HostRegistered(At(), HostA, "h1")], Execute(new RegisterHost(At(), "h1")));
+        Assert.Equal([Registered(At(), "h1")], Execute(new RegisterHost(At(), "h1")));
         Assert.Empty(Execute(new RegisterHost(At(9), "h1")));
-        Assert.Equal([new HostRegistered(At(9), HostA, "h2")], Execute(new RegisterHost(At(9), "h2")));
+        Assert.Equal([Registered(At(9), "h2")], Execute(new RegisterHost(At(9), "h2")));
         Assert.Equal("h2", _state.Hosts[HostA].Name);
     }
 
     [Fact]
     public void Host_start_count_is_recorded_and_never_decreases()
     {
-        Assert.Equal([new HostRegistered(At(), HostA, "h1", 3)], Execute(new RegisterHost(At(), "h1", 3)));
+        Assert.Equal([Registered(At(), "h1", 3)], Execute(new RegisterHost(At(), "h1", 3)));
         Assert.Empty(Execute(new RegisterHost(At(1), "h1", 3)));
         Assert.Empty(Execute(new RegisterHost(At(2), "h1", 2)));
-        Assert.Equal([new HostRegistered(At(3), HostA, "h1", 4)], Execute(new RegisterHost(At(3), "h1", 4)));
-        Assert.Equal([new HostRegistered(At(4), HostA, "h9", 4)], Execute(new RegisterHost(At(4), "h9", 1)));
+        Assert.Equal([Registered(At(3), "h1", 4)], Execute(new RegisterHost(At(3), "h1", 4)));
+        Assert.Equal([Registered(At(4), "h9", 4)], Execute(new RegisterHost(At(4), "h9", 1)));
         Assert.Equal((4, 0), (_state.GetIncarnation(HostA), _state.GetIncarnation(HostB)));
     }
 
@@ -191,6 +191,10 @@ public class RegistryDeciderTests
         Assert.Equal(Network('1'), _state.FindByName("web"));
         Assert.Null(_state.FindByName("Web"));
     }
+
+    /// <summary>A registry of version 1.2 that takes over needs both flags.</summary>
+    private static HostRegistered Registered(Stamp at, string name, long starts = 0) =>
+        new(at, HostA, name, starts) { FollowsUpdates = true, CanVote = true };
 
     private string ReserveDefaultSubnet(char network, string subnets, params Prefix[] excluded)
     {

@@ -58,7 +58,7 @@ public class TunnelRouteTests
     public void Rejection_explains_why_no_tunnel_is_available()
     {
         Assert.Contains(
-            "it runs an older version",
+            "the remote host has tunnels disabled",
             Reason(new(), RemoteHop with { Tunnel = null }),
             StringComparison.Ordinal
         );
