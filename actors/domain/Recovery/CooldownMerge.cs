@@ -25,10 +25,7 @@ internal static class CooldownMerge
     private static bool Follows(CatalogueEntry entry, CatalogueEntry recorded, Prefix prefix) =>
         !recorded.Blocks.TryGetValue(prefix, out var owner) || entry.CoversEpoch(owner.Host, owner.Epoch);
 
-    /// <summary>
-    /// Journals the last claim and its end again. Every release derives a cooldown from these two events, so it also
-    /// survives a rollback.
-    /// </summary>
+    /// <summary>Journals the last claim and its end again, because a cooldown is derived from these events.</summary>
     private static void Restore(MergeDraft draft, NetworkId id, Prefix prefix, BlockCooldown cooldown)
     {
         var state = draft.Registry.Journal(id).State;
