@@ -1,5 +1,7 @@
 using System.Text.RegularExpressions;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Clustering.Compatibility;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Voting;
@@ -34,20 +36,41 @@ public sealed class OutdatedHostTests
     }
 
     [Theory]
-    [InlineData("1.1.0", null)]
-    [InlineData("1.2.0", "1.1.0")]
-    public async Task Host_stays_out_of_a_cluster_whose_registry_accepts_an_outdated_host(string first, string? second)
+    [InlineData("1.1.0", "2.0.0", true, "10.0.0.1:4053 runs ipvland 1.1.0")]
+    [InlineData("1.2.0", "1.1.0", true, "10.0.0.2:4053 runs ipvland 1.1.0")]
+    [InlineData("1.2.0", "none", true, "10.0.0.2:4053 runs an ipvland older than 1.2")]
+    [InlineData("1.2.0", "1.1.0", false, null)]
+    [InlineData("1.2.0", "1.2.0", true, null)]
+    [InlineData("2.0.0", "1.1.0", true, null)]
+    public void Host_stays_out_only_while_the_registry_accepts_a_reachable_outdated_host(
+        string registry,
+        string other,
+        bool isReachable,
+        string? reason
+    )
     {
-        await using var cluster = new VotingCluster(3);
-        foreach (var host in cluster.All)
-            host.KeepsOneVoter = true;
-        cluster.All[0].PretendedVersion = first;
-        cluster.All[1].PretendedVersion = second;
+        var self = CreatePeer(3, "2.0.0");
+        Peer[] peers =
+        [
+            CreatePeer(1, $"{registry} {MemberRoles.Registry}"),
+            CreatePeer(2, other) with
+            {
+                IsReachable = isReachable,
+            },
+            self,
+        ];
 
-        await Task.WhenAll(cluster.All.Select(h => h.Start()));
+        var mismatch = MemberCompatibility.FindMismatch(self, new Roster(peers, self.Id));
 
-        await WaitForAdvice(cluster.All[2], HealthCodes.Cluster);
+        Assert.Matches(reason is null ? "^$" : $"{reason}.* Upgrade that host to 1.2 first", mismatch ?? "");
     }
+
+    private static Peer CreatePeer(int number, string version) =>
+        new(
+            new(new("akka.tcp", "ipvland", $"10.0.0.{number}", 4053), number),
+            $"{MemberRoles.Host(new(new Guid(number, 0, 0, new byte[8])))} speaks-5-sqlite version-{version}",
+            number
+        );
 
     private static async Task Restart(ClusterHost host, string version)
     {
