@@ -133,7 +133,35 @@ test_archive_stops_while_a_removed_setting_is_in_use() {
   expect_failure "Rename 'rest' to 'cooldown'" "$ARCHIVE/install"
   cmp $FILES/previous/daemon/ipvland /usr/local/libexec/ipvland/ipvland
   echo 'ipvland.addresses.cooldown = 5s' > $CONFIG
+  mkdir -p /etc/systemd/system/ipvland.service.d
+  echo Environment=IPVLAND_ADDRESSES_REST=10s > /etc/systemd/system/ipvland.service.d/old.conf
+  expect_failure IPVLAND_ADDRESSES_REST "$ARCHIVE/install"
+  rm /etc/systemd/system/ipvland.service.d/old.conf
   "$ARCHIVE/install"
+}
+
+test_archive_stops_over_a_version_before_1_2() {
+  unpack
+  install_previous
+  mock old 'echo 1.1.1+d3dc6df5234f'
+  cp /run/mocks/old /usr/local/libexec/ipvland/ipvland
+  expect_failure 'Upgrade every host to 1.2 first' "$ARCHIVE/install"
+  cmp /run/mocks/old /usr/local/libexec/ipvland/ipvland
+}
+
+test_printed_openssl_commands_renew_a_certificate_of_an_rsa_ca() {
+  unpack
+  install_previous
+  mock status 'echo "Certificates:  1 without a role (h1). Run ipvlanctl doctor"'
+  cp /run/mocks/status /usr/local/libexec/ipvland/ipvlanctl
+  openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=company -keyout ca.key -out ca.pem
+  if "$ARCHIVE/install" 2> stopped; then false; fi
+  sed -n '/^ *for h in/,/^ *done/p' stopped | sh -e
+  echo "ipvland { host.name = h1
+    security.tls { ca = $PWD/ca.pem, certificate = $PWD/h1.pem, key = $PWD/h1.key } }" > $CONFIG
+  cp /bin/false /usr/local/libexec/ipvland/ipvlanctl
+  "$ARCHIVE/install"
+  ipvland check-config > /dev/null
 }
 
 test_debian_package_stops_while_a_certificate_has_no_role() {
