@@ -91,11 +91,13 @@ public static class CertificateFactory
         var end = notAfter < authority.NotAfter ? notAfter : authority.NotAfter;
         var serial = RandomNumberGenerator.GetBytes(SerialBytes);
 
-        // The overload that takes the CA's certificate rejects a key of another algorithm, such as a client's RSA key.
-        using var signer = key.Oid.Value == authority.PublicKey.Oid.Value ? null : authority.GetECDsaPrivateKey();
-        return signer is null
-            ? request.Create(authority, start, end, serial)
-            : request.Create(authority.SubjectName, X509SignatureGenerator.CreateForECDsa(signer), start, end, serial);
+        // The overload that takes the CA's certificate rejects a key of another algorithm than the CA's.
+        using var ecdsa = authority.GetECDsaPrivateKey();
+        using var rsa = authority.GetRSAPrivateKey();
+        var signer = ecdsa is null
+            ? X509SignatureGenerator.CreateForRSA(rsa!, RSASignaturePadding.Pkcs1)
+            : X509SignatureGenerator.CreateForECDsa(ecdsa);
+        return request.Create(authority.SubjectName, signer, start, end, serial);
     }
 
     private static X500DistinguishedName CreateSubject(string name)

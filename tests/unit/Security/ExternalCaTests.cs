@@ -31,6 +31,21 @@ public sealed class ExternalCaTests : IDisposable
     }
 
     [Fact]
+    public void CA_with_an_RSA_key_issues_a_valid_certificate()
+    {
+        var now = DateTimeOffset.UtcNow;
+        using var key = RSA.Create(2048);
+        var request = new CertificateRequest("CN=company", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());
+        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
+        using var authority = request.CreateSelfSigned(now.AddDays(-1), now.AddDays(9));
+
+        using var issued = CertificateFactory.Issue(authority, "h1", new(Host), now.AddHours(-1), now.AddDays(1));
+
+        Assert.Null(new MeshCredentials(issued, [authority]).Judge(issued));
+    }
+
+    [Fact]
     public void Backdated_certificate_of_a_new_CA_starts_with_that_CA()
     {
         var now = DateTimeOffset.UtcNow;
