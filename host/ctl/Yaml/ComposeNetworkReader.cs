@@ -131,8 +131,9 @@ internal sealed class ComposeNetworkReader
     private string? ReadDriver(YamlEntry? entry, params string[] builtIn)
     {
         var driver = _values.ReadRequiredText(entry);
+        var supported = string.Join(" or ", builtIn.Prepend("ipvland"));
         if (driver is not (null or "ipvland" or "ipvland:latest") && !builtIn.Contains(driver))
-            _values.AddError(entry!.Line, $"driver '{driver}' is not supported. Use ipvland, or remove the key.");
+            _values.AddError(entry!.Line, $"driver '{driver}' is not supported. Use {supported}.");
         return driver;
     }
 
