@@ -40,7 +40,7 @@ public sealed record DesiredNat(NatRules? Rules, ImmutableArray<LinkName> Parent
         return new(
             sources,
             GetSubnets(view.Networks.Values.Where(n => n.Spec is { IsRouted: true })),
-            [.. publishers.SelectMany(e => GetForwards(e, PublishedPort.Merge(e.Spec.Published!.All)))]
+            [.. publishers.SelectMany(GetForwards)]
         )
         {
             TunnelPort = fabric?.LocalVtep?.Port,
@@ -48,7 +48,6 @@ public sealed record DesiredNat(NatRules? Rules, ImmutableArray<LinkName> Parent
             ServiceAddresses = [.. DesiredServices.GetHolders(view).Where(h => h.Spec.HasNat).Select(h => h.Address)],
             Gateways = kernel is null ? [] : [.. GetGateways(view, kernel)],
             Relays = [.. publishers.SelectMany(e => RelayedPorts.List(e, view.Networks[e.Network].Spec!))],
-            Reserved = [.. publishers.SelectMany(GetReserved).Distinct()],
             Confined = [.. WithParents(GetNetworks(view)).Where(s => s.Subnet.Family == IpFamily.V6)],
             Forwarded = [.. WithParents(GetNetworks(view).Where(n => n.Spec!.HasFullNat))],
         };
@@ -180,20 +179,9 @@ public sealed record DesiredNat(NatRules? Rules, ImmutableArray<LinkName> Parent
     }
 
     /// <summary>Forwards each port to the endpoint's first address in each family that the port covers.</summary>
-    private static IEnumerable<PortForward> GetForwards(EndpointState endpoint, IEnumerable<PublishedPort> ports) =>
-        from port in ports
+    private static IEnumerable<PortForward> GetForwards(EndpointState endpoint) =>
+        from port in PublishedPort.Merge(endpoint.Spec.Published!.All)
         from target in endpoint.Addresses.Select(a => a.Address).DistinctBy(a => a.Family)
         where port.HostAddress is not { } address || (address.Family == target.Family && !RelayedPorts.IsLoopback(port))
         select new PortForward(port, target);
-
-    /// <summary>Omits ranges, which stand for more than <see cref="PortList.MaxEntries"/> sockets.</summary>
-    private static IEnumerable<PublishedPort> GetReserved(EndpointState endpoint) =>
-        from forward in PortRules.MayBindPorts(endpoint.Names.Runtime)
-            ? []
-            : GetForwards(endpoint, endpoint.Spec.Published!.All)
-        where forward.Port.Following == 0
-        select forward.Port with
-        {
-            HostAddress = forward.Port.HostAddress ?? Ip.FromBits(0, 0, forward.Target.Family),
-        };
 }

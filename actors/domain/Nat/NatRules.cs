@@ -37,12 +37,6 @@ public sealed record NatRules(ValueList<Prefix> Sources, ValueList<Prefix> Route
     /// <summary>The ports that the daemon relays, because the kernel cannot translate their IPv6 clients.</summary>
     public ValueList<PortForward> Relays { get; init; }
 
-    /// <summary>
-    /// The single ports that the daemon binds, each with a host address. A program that listened on one of them would
-    /// otherwise start, and its clients would reach the container.
-    /// </summary>
-    public ValueList<PublishedPort> Reserved { get; init; }
-
     /// <summary>The service addresses on the host's links. Only published ports are open there.</summary>
     public ValueList<Ip> ServiceAddresses { get; init; }
 

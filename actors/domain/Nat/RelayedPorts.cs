@@ -25,7 +25,7 @@ public static class RelayedPorts
     public static string? FindObstacle(PublishedPort port, NetworkSpec network, string runtime) =>
         !network.HasFullNat ? "it requires nat=only or nat=full"
         : PolicyOption.GetValue(network) != PolicyOption.Open ? "it would hide the clients from network policy"
-        : PortRules.MayBindPorts(runtime) ? "the container runtime may bind the port itself"
+        : runtime is not ("" or EndpointNames.Docker) ? "the container runtime may bind the port itself"
         : port.Following > 0 ? $"it is limited to {PortList.MaxEntries} ports"
         : null;
 }

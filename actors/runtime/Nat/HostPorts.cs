@@ -24,16 +24,11 @@ internal sealed class HostPorts(NodeContext node, NetlinkWorkerPool kernel)
 
         if (claim is not { Ports: { } ports, Sandbox: not null })
             return claim;
-        var endpoints = node.View.Current.Endpoints.Values;
-        if (claim.FindPortConflict(claims, endpoints) is { } conflict)
+        if (claim.FindPortConflict(claims, node.View.Current.Endpoints.Values) is { } conflict)
             return conflict;
         if (PortRules.FindOwnPort(ports, node.ListOwnPorts()) is { } own)
             return own;
-
-        // The daemon itself has bound the ports that this container publishes in another network or an earlier join.
-        return !claim.IgnoresSockets && await FindBoundPort(PortRules.ExceptPublished(ports, endpoints)) is { } bound
-            ? InUse(bound)
-            : claim;
+        return !claim.IgnoresSockets && await FindBoundPort(ports) is { } bound ? InUse(bound) : claim;
     }
 
     /// <summary>Replaces each <see cref="HostPortChoice"/> with a free host port.</summary>

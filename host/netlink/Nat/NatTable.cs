@@ -9,10 +9,11 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
     private readonly GuardTable _guard = new(connection, NatRules.Table);
     private readonly HostForwarding _forwarding = new(connection);
     private readonly ParentForwarding _parents = new(connection);
-    private readonly PortSockets _sockets = new(connection);
+    private readonly PortRelays _relays = new(connection);
     private (NatRules Rules, NftTable Table, long Handle, List<LinkName> Parents)? _written;
 
-    public PublishedPort? FindBoundPort(PortList ports) => connection.RunInHost(() => HostPorts.FindBound(ports));
+    public PublishedPort? FindBoundPort(PortList ports) =>
+        connection.RunInHost(() => HostPorts.FindBound(ports, _relays.Has));
 
     public NatRules? ReadNat()
     {
@@ -35,7 +36,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
         // Forwarding is on only while the table limits it.
         if (_written?.Parents.SequenceEqual(parents) != true)
             _parents.Restore(parents);
-        _sockets.Set(op.Rules);
+        _relays.Set(op.Rules?.Relays ?? []);
         _written = null;
         long handle;
         try
@@ -87,7 +88,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
 
     public void Dispose()
     {
-        _sockets.Set(null);
+        _relays.Set([]);
         _guard.Dispose();
     }
 
@@ -125,7 +126,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
         }
 
         if (_written is { } intact)
-            _sockets.Set(intact.Rules); // Another program may have given up a port.
+            _relays.Set(intact.Rules.Relays); // Another program may have given up a port.
         return handle is null ? null : _written?.Rules ?? NatRules.Unknown;
     }
 }

@@ -28,9 +28,7 @@ public sealed class NatDockerTests(NatHostFixture fixture) : IClassFixture<NatHo
 
         var second = await docker.Run("run -d --network shop -p 8081:81 alpine sleep 60");
         Assert.Contains("already publishes 8081:80/tcp", second.Err, StringComparison.Ordinal);
-        var onBridge = await docker.Run("run -d --name other -p 8081:81 alpine sleep 60");
-        Assert.Contains("address already in use", onBridge.Err, StringComparison.Ordinal);
-        await docker.RunChecked("rm -f shop other");
+        await docker.RunChecked("rm -f shop");
         Assert.Equal("ConnectionRefused", await QueryPort());
 
         await docker.RunChecked("run -d --name any --network shop -p 80 alpine sleep 1000");

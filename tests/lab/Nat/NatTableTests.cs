@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using IpvlanActors.Domain.Addressing;
@@ -125,40 +124,6 @@ public sealed class NatTableTests : IDisposable
         using (new AddressEcho(_host.Path))
             Assert.Equal(ports.All[0].At(80), Nat.FindBoundPort(ports));
         Assert.Null(Nat.FindBoundPort(ports));
-    }
-
-    [NatFact(needsIpvlan: false)]
-    public async Task Reserved_port_is_refused_to_servers_and_to_clients_until_it_is_released()
-    {
-        _host.Ip("link set lo up");
-        string[] ports = ["0.0.0.0:80:80", "0.0.0.0:80:80/udp", "[::]:80:80", "192.0.2.99:81:81"];
-        _host.ApplyChecked(new SetNat(Rules with { Reserved = [.. ports.SelectMany(p => PublishedPort.Parse(p)!)] }));
-
-        Assert.Equal("ConnectionRefused", await AddressEcho.Connect(_host.Path, "10.0.0.1:80"));
-        _host.Ip("address add 192.0.2.99/32 dev lo");
-        string[] servers = ["0.0.0.0:80", "127.0.0.1:80", "[::1]:80", "192.0.2.99:81"];
-        Assert.All(servers, server => Assert.False(CanServe(server, ProtocolType.Tcp)));
-        Assert.False(CanServe(servers[0], ProtocolType.Udp));
-
-        _host.ApplyChecked(new SetNat(Rules));
-        Assert.All(servers, server => Assert.True(CanServe(server, ProtocolType.Tcp)));
-        Assert.True(CanServe(servers[0], ProtocolType.Udp));
-
-        bool CanServe(string address, ProtocolType protocol)
-        {
-            using var socket = AddressEcho.Open(_host.Path, protocol);
-            try
-            {
-                socket.Bind(IPEndPoint.Parse(address));
-                if (protocol == ProtocolType.Tcp)
-                    socket.Listen();
-                return true;
-            }
-            catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
-            {
-                return false;
-            }
-        }
     }
 
     private static PortForward Forward(string port, string target) =>
