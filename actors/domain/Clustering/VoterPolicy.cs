@@ -97,7 +97,7 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
     /// <summary>
     /// Returns whether a host that was not queried could fill a vacancy, or add a rack. Agents are queried only then.
     /// </summary>
-    /// <param name="rack">The host's rack, or null if it cannot report one.</param>
+    /// <param name="rack">The host's rack, or null if it is unknown.</param>
     public bool MayNeed(Rack? rack)
     {
         var staying = All.Where(s => s == Own || Own.Replica.Voters.Any(v => v.Host == s.Host))

@@ -70,7 +70,7 @@ public static class MemberRoles
     internal static Version? GetVersion(IEnumerable<string> roles) =>
         Version.TryParse(GetValue(roles, VersionPrefix), out var version) ? version : null;
 
-    /// <summary>Returns the rest of the first role that has a prefix, or null if there is none.</summary>
+    /// <summary>Returns the value after the prefix in the first role that has it, or null if no role does.</summary>
     internal static string? GetValue(IEnumerable<string> roles, string prefix) =>
         roles.FirstOrDefault(r => r.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..];
 
