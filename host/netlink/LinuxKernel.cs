@@ -110,7 +110,7 @@ public sealed class LinuxKernel : IKernel
             tunnelHosts[(hop.Link, hop.Gateway)] = hop.Host;
         return new(
             [.. links],
-            [.. addresses.Where(a => names.ContainsKey(a.LinkIndex))],
+            GetHostAddresses(links, addresses),
             [
                 .. routes
                     .Where(r => r.LinkIndex == 0 || names.ContainsKey(r.LinkIndex))
@@ -124,6 +124,8 @@ public sealed class LinuxKernel : IKernel
         {
             Tunnels = tunnels,
             Encryption = new EncryptionOps(_connection).Read(links),
+            PrivateLinks = [.. new PrivateLinkOps(_connection, _links).Read(links, addresses)],
+            GatewayNeighbours = [.. new GatewayNeighbours(_connection).Read(links)],
             Hairpins = [.. HairpinOps.Read(_connection.Host, links)],
             Rules = [.. RuleMessages.ReadAll(_connection.Host)],
             ForeignRoutes =
@@ -139,8 +141,7 @@ public sealed class LinuxKernel : IKernel
     {
         var addresses = KernelTables.Addresses(_connection.Host); // before links, so that deleted links are noticed
         var links = ReadLinks();
-        var indexes = links.Select(l => l.Index).ToHashSet();
-        return new([.. links], [.. addresses.Where(a => indexes.Contains(a.LinkIndex))], [], []);
+        return new([.. links], GetHostAddresses(links, addresses), [], []);
     }
 
     public ObservedLink? Find(LinkName name) => KernelTables.FindLink(_connection.Host, name)?.Link;
@@ -250,6 +251,16 @@ public sealed class LinuxKernel : IKernel
                     : l.Link
             );
 
+    /// <summary>Omits the addresses of deleted links, and those of NAT gateways, which every host has.</summary>
+    private static ImmutableArray<ObservedAddress> GetHostAddresses(
+        List<ObservedLink> links,
+        List<ObservedAddress> addresses
+    )
+    {
+        var indexes = links.Where(l => !PrivateLink.IsGateway(l)).Select(l => l.Index).ToHashSet();
+        return [.. addresses.Where(a => indexes.Contains(a.LinkIndex))];
+    }
+
     private static KernelOp ToMacvlan(KernelOp op) =>
         op switch
         {
@@ -271,7 +282,8 @@ public sealed class LinuxKernel : IKernel
         op switch
         {
             CreateDummy or CreateVlan or CreateRuntimeLink or SetLinkUp or SetLinkMtu => BatchKind.HostLink,
-            CreateNatLink or SetEncryption => BatchKind.HostLink,
+            CreateNatLink or SetPrivateLink or SetEncryption => BatchKind.HostLink,
+            SetGatewayNeighbour or DeleteGatewayNeighbour => BatchKind.Nat,
             SetNat or SetHairpin or DeleteConnections or SetServiceBinding or SetServiceRedirect => BatchKind.Nat,
             DeleteLink => BatchKind.DeleteLinks,
             PlugSlave => BatchKind.Plug,
@@ -339,6 +351,9 @@ public sealed class LinuxKernel : IKernel
             CreateVlan o => _links.Create(o),
             CreateRuntimeLink o => _links.Create(o),
             CreateNatLink o => new NatLink(_connection, _links, _guard).Create(o),
+            SetPrivateLink o => new PrivateLinkOps(_connection, _links).Set(o),
+            SetGatewayNeighbour o => new GatewayNeighbours(_connection).Set(o),
+            DeleteGatewayNeighbour o => new GatewayNeighbours(_connection).Delete(o),
             SetHairpin o => HairpinOps.Set(_connection, _links, o),
             SetEncryption o => new EncryptionOps(_connection).Set(o, _links),
             SetNat o => _nat.Set(o),

@@ -94,6 +94,9 @@ internal sealed class NetlinkConnection : IDisposable
     public NetlinkSocket OpenIn(NetworkNamespace netns, int receiveBuffer = 0) =>
         _thread.Run(netns, () => NetlinkSocket.Open(receiveBuffer));
 
+    /// <summary>Reads or writes several of the host's sysctls.</summary>
+    public T UseSysctls<T>(Func<Sysctls, T> work) => RunInHost(() => work(_sysctls));
+
     /// <summary>Enables IPv6 on a host link, regardless of the host's default.</summary>
     /// <exception cref="NetlinkException">The sysctl cannot be written.</exception>
     public void EnableIpv6(LinkName link) =>

@@ -33,6 +33,11 @@ public sealed record ObservedKernel(
     /// <summary>The result of <see cref="INatKernel.ReadNat"/>, or null if the table was not read.</summary>
     public NatRules? Nat { get; init; }
 
+    /// <summary>The complete private links. <see cref="Addresses"/> omits those of their gateways.</summary>
+    public ImmutableArray<PrivateLink> PrivateLinks { get; init; } = [];
+
+    public ImmutableArray<GatewayNeighbour> GatewayNeighbours { get; init; } = [];
+
     /// <summary>The hairpins of the parents that have a NAT link.</summary>
     public ImmutableArray<Hairpin> Hairpins { get; init; } = [];
 

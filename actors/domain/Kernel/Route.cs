@@ -26,6 +26,9 @@ public sealed record Route(
     /// <summary>The remote tunnel endpoint, or null if the route is not tunnelled.</summary>
     public Ip? Tunnel { get; init; }
 
+    /// <summary>RTA_PREFSRC, or null to let the kernel choose. It is read only for ipvland's host routes.</summary>
+    public Ip? Source { get; init; }
+
     /// <summary>RTA_TABLE, or 0 for the main table. Other tables apply only if a rule selects them.</summary>
     public uint Table { get; init; }
 
@@ -87,6 +90,8 @@ public sealed record Route(
         if (Table != 0)
             text.Append(CultureInfo.InvariantCulture, $" table {Table}");
         text.Append(CultureInfo.InvariantCulture, $" proto {Protocol}");
+        if (Source is { } source)
+            text.Append(" src ").Append(source);
         if (Metric != 0)
             text.Append(CultureInfo.InvariantCulture, $" metric {Metric}");
         if (OnLink)

@@ -96,7 +96,7 @@ public sealed record NetworkSpec(
     public bool ProbesAddresses => NetworkOptions.AddressProbe.IsEnabled(Options);
 
     /// <summary>Whether the network uses a dummy link, with no default route and no routes to peers.</summary>
-    public bool IsIsolated => Internal || Parents.IsNone;
+    public bool IsIsolated => (Internal || Parents.IsNone) && !HasNat;
 
     /// <summary>
     /// Whether hosts advertise routes to their address blocks. False if the parent link is inside a container, because
@@ -189,7 +189,17 @@ public sealed record NetworkSpec(
         ImmutableSortedDictionary<string, string> options,
         IpvlanMode mode,
         IpvlanFlag flag
-    ) => MacvlanOptions.IsUsed(options) ? new LinkType.Macvlan((MacvlanMode)flag) : new LinkType.Ipvlan(mode, flag);
+    )
+    {
+        if (!NetworkOptions.Nat.IsEnabled(options))
+            return MacvlanOptions.IsUsed(options)
+                ? new LinkType.Macvlan((MacvlanMode)flag)
+                : new LinkType.Ipvlan(mode, flag);
+
+        // Siblings on private links talk through the host, which is what an explicit vepa asks for.
+        var passesHost = NetworkOptions.Flag.GetRawValue(options) == "vepa";
+        return new LinkType.Macvlan(passesHost ? MacvlanMode.Private : MacvlanMode.Bridge);
+    }
 }
 
 /// <summary>

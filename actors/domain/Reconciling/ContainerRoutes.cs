@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Nat;
 
 namespace IpvlanActors.Domain.Reconciling;
 
@@ -8,6 +9,7 @@ namespace IpvlanActors.Domain.Reconciling;
 /// Computes a container's routes other than connected routes. In L2 the default route uses the subnet's gateway. In L3
 /// and L3S it is a device route, because there is no ARP. Isolated networks have no default route, but in L3 and L3S
 /// get device routes to their other subnets. The first eligible address of each family determines the default route.
+/// <see cref="NatRoutes"/> has those of NAT networks.
 /// </summary>
 public static class ContainerRoutes
 {
@@ -55,17 +57,20 @@ public static class ContainerRoutes
     /// gets a next hop, whose value has no effect because there is no ARP.
     /// </summary>
     public static ImmutableArray<Route> ForRuntimeWithGateways(EndpointState endpoint, NetworkSpec spec) =>
-        [
-            .. ForEndpoint(endpoint, spec)
-                .Select(r =>
-                    r is { IsDefault: true, NextHop: null } && spec.Mode != IpvlanMode.L2
-                        ? r with
-                        {
-                            NextHop = FindNominalGateway(r.Destination.Family, endpoint, spec),
-                        }
-                        : r
-                ),
-        ];
+        spec.HasNat
+            ? ForRuntime(endpoint, spec)
+            :
+            [
+                .. ForEndpoint(endpoint, spec)
+                    .Select(r =>
+                        r is { IsDefault: true, NextHop: null } && spec.Mode != IpvlanMode.L2
+                            ? r with
+                            {
+                                NextHop = FindNominalGateway(r.Destination.Family, endpoint, spec),
+                            }
+                            : r
+                    ),
+            ];
 
     /// <summary>Returns an address of the endpoint's subnet other than its own, or null.</summary>
     private static Ip? FindNominalGateway(IpFamily family, EndpointState endpoint, NetworkSpec spec)
@@ -187,7 +192,7 @@ public static class ContainerRoutes
 
     private static ImmutableArray<Route> GetStandaloneRoutes(EndpointState endpoint, NetworkSpec spec) =>
         LeaseRoutes.For(
-            endpoint.Spec.HasOnlyGivenRoutes && spec.Mode != IpvlanMode.L2 ? spec with { Subnets = [] } : spec,
+            endpoint.Spec.HasOnlyGivenRoutes && !UsesGateway(spec) ? spec with { Subnets = [] } : spec,
             endpoint,
             endpoint.Spec.Routes,
             endpoint.Spec.BringsDefault ?? spec.WantsDefaultRoute
@@ -211,6 +216,8 @@ public static class ContainerRoutes
         bool withDefault = true
     )
     {
+        if (spec.HasNat)
+            return [.. NatRoutes.For(spec, addresses, device, withDefault).DistinctBy(r => r.Destination)];
         var routes = ImmutableArray.CreateBuilder<Route>(2);
         foreach (var address in addresses)
         {
@@ -264,7 +271,7 @@ public static class ContainerRoutes
     }
 
     /// <summary>
-    /// Whether an additional network may provide a container's default route. Several L2 networks may each offer a
+    /// Whether an additional network may provide a container's default route. Several networks may each offer a
     /// gateway, because the runtime picks one. An L3 default route must be the only one, because it may lack a
     /// gateway, and the kernel would then reject a second.
     /// </summary>
@@ -272,12 +279,14 @@ public static class ContainerRoutes
     /// <param name="others">The networks that already provide the container's default route.</param>
     public static bool CanProvideDefaultRoute(NetworkSpec spec, bool? requested, IEnumerable<NetworkSpec> others) =>
         (requested ?? spec.WantsDefaultRoute)
-        && !spec.IsIsolated
-        && others.All(o => spec.Mode == IpvlanMode.L2 && o.Mode == IpvlanMode.L2);
+        && spec is { IsIsolated: false, Internal: false }
+        && others.All(o => UsesGateway(spec) && UsesGateway(o));
+
+    private static bool UsesGateway(NetworkSpec spec) => spec.Mode == IpvlanMode.L2 || spec.HasNat;
 
     /// <summary>
-    /// Applies any custom routes. In L2 they replace the network's routes. In L3 and L3S they are added as device
-    /// routes. The result excludes <see cref="DiscardRoutes"/>.
+    /// Applies any custom routes. In L2 they replace the network's routes. Otherwise they are added, in L3 and L3S as
+    /// device routes. The result excludes <see cref="DiscardRoutes"/>.
     /// </summary>
     public static ImmutableArray<Route> For(
         NetworkSpec spec,
@@ -307,7 +316,11 @@ public static class ContainerRoutes
         return
         [
             .. For(spec, addresses, device, withDefault)
-                .Concat(unicast.Select(r => ToContainerRoute(r, null, device)))
+                .Concat(
+                    unicast.Select(r =>
+                        ToContainerRoute(r, spec.HasNat ? NatRoutes.GetNextHop(r, spec, addresses) : null, device)
+                    )
+                )
                 .GroupBy(r => (r.Destination, r.Table), (_, routes) => routes.Last()),
         ];
     }
@@ -339,6 +352,8 @@ public static class ContainerRoutes
     /// <summary>Returns an endpoint's gateway for a family, or null if the network does not use one.</summary>
     public static Ip? GetGateway(IpFamily family, NetworkSpec spec, ImmutableArray<InterfaceAddress> addresses)
     {
+        if (spec.HasNat)
+            return spec.Internal ? null : NatRoutes.GetGateway(family, spec, addresses);
         foreach (var address in addresses)
         {
             if (address.Address.Family == family && spec is { Mode: IpvlanMode.L2, IsIsolated: false })

@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Slaac;
 
 namespace IpvlanActors.Domain.Reconciling;
@@ -85,7 +86,7 @@ public sealed record DesiredKernel(
                 endpoint.Endpoint,
                 sandbox,
                 endpoint.Interface,
-                endpoint.Parent ?? parent.Name,
+                endpoint.Parent ?? GetLowerLink(network.Network, spec, parent),
                 spec.LinkType,
                 leased.GetMtu(spec),
                 sandbox.IsHost ? HostEndpoint.WithHostPrefixLength(leased.Addresses) : leased.Addresses,
@@ -93,7 +94,7 @@ public sealed record DesiredKernel(
             )
             {
                 IsParentInSandbox = endpoint.Parent is not null,
-                Spec = endpoint.Spec,
+                Spec = GetLinkSpec(endpoint, spec),
                 Slaac = SlaacRules.GetSettings(endpoint, spec),
             }
             : null;
@@ -108,12 +109,12 @@ public sealed record DesiredKernel(
             ? new(
                 endpoint.Network,
                 endpoint.Endpoint,
-                parent.Name,
+                GetLowerLink(network.Network, spec, parent),
                 spec.LinkType,
                 spec.Settings.Mtu ?? endpoint.Lease?.Mtu
             )
             {
-                Spec = endpoint.Spec,
+                Spec = GetLinkSpec(endpoint, spec),
             }
             : null;
 
@@ -152,6 +153,17 @@ public sealed record DesiredKernel(
                 fabric.HasIPv6
             )
             : null;
+
+    private static LinkName GetLowerLink(NetworkId network, NetworkSpec spec, ParentLink parent) =>
+        spec.HasNat ? PrivateLink.GetEndName(network) : parent.Name;
+
+    private static EndpointSpec GetLinkSpec(EndpointState endpoint, NetworkSpec spec) =>
+        spec.HasNat
+            ? endpoint.Spec with
+            {
+                Mac = PrivateLink.GetMac(endpoint.Spec, endpoint.Addresses),
+            }
+            : endpoint.Spec;
 
     private static bool IsAlwaysRepaired(EndpointState endpoint, HostView view) =>
         endpoint.Sandbox is { IsHost: true }

@@ -25,10 +25,12 @@ public sealed record KernelDelta(
         var problems = new List<KernelProblem>();
         var parents = DiffParents(desired, observed, problems);
         var available = GetAvailableLinks(parents, observed);
-        var (slaves, unplug, gone) = DiffSlaves(desired, observed, available, problems);
-        var plug = slaves.Select(s => s.Op).OfType<KernelOp>().ToList();
         var features = desired.Features.Select(f => f.Diff(observed, available)).ToList();
         var links = features.SelectMany(f => f.BeforeRoutes).ToList();
+        var missing = desired.Slaves.Select(s => s.Parent).Except(available).ToList();
+        available.UnionWith(missing.Where(link => links.Exists(op => op.Creates(link))));
+        var (slaves, unplug, gone) = DiffSlaves(desired, observed, available, problems);
+        var plug = slaves.Select(s => s.Op).OfType<KernelOp>().ToList();
         KernelOp[] tunnels = Equals(desired.Tunnels, observed.Tunnels) ? [] : [new SetTunnels(desired.Tunnels)];
         var routeOps = DiffRoutes(desired.Routes, observed).ToLookup(HostEndpoint.IsAddingRoute);
         var routes = routeOps[false];

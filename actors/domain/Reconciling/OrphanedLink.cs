@@ -2,6 +2,7 @@ using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Reconciling;
@@ -56,7 +57,9 @@ public sealed record OrphanedLink(
         LeaseOptions? lease = null
     )
     {
-        var mac = spec.HasOwnMacs ? Slave.Link.Mac : null;
+        var hasChosenMac =
+            spec.HasNat && Slave.Link.IsMacvlan && Slave.Link.Mac != PrivateLink.GetMac(new(), addresses);
+        var mac = spec.HasOwnMacs || hasChosenMac ? Slave.Link.Mac : null;
         if (IsRuntimeManaged)
         {
             var hasDefault = Slave.Routes.Any(r => r.IsDefault);

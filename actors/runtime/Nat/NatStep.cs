@@ -6,6 +6,8 @@ namespace IpvlanActors.Runtime.Nat;
 /// <summary>Keeps the nftables table, the NAT links and conntrack in step with networks and endpoints.</summary>
 public sealed class NatStep(NodeContext node, NetlinkWorkerPool netlink) : ReconcilerStep
 {
+    private readonly PrivateLinkStep _links = new(node, netlink);
+
     /// <summary>Whether the table was desired or present in the last run.</summary>
     private bool _hasTable;
 
@@ -19,17 +21,13 @@ public sealed class NatStep(NodeContext node, NetlinkWorkerPool netlink) : Recon
     {
         var (view, observed) = (plan.View, plan.Observed);
         var rules = DesiredNat.GetRules(view, node.Fabric, plan.Leaving, _observed = observed);
-        plan.Add(
-            new DesiredNat(rules, DesiredNat.GetParents(view)).Admit(GetHosts(observed)),
-            DesiredNat.GetRoutes(view)
-        );
-        if (rules is not null)
-            plan.Desired = plan.Desired with { Tunnels = plan.Desired.Tunnels?.WithHairpins(rules.Hairpins) };
+        plan.Add(new DesiredNat(rules, []) { Hairpins = [] }.Admit(GetHosts(observed)), []);
+        PrivateLinkStep.Plan(plan);
         if (
             rules is not null
             || _hasTable
             || observed.Tables.Contains(NatRules.Table)
-            || observed.Links.Any(l => l.Alias == CreateNatLink.Alias)
+            || observed.Links.Any(PrivateLink.IsGateway)
         )
         {
             netlink.WatchTables();
@@ -46,6 +44,8 @@ public sealed class NatStep(NodeContext node, NetlinkWorkerPool netlink) : Recon
         isEdit || node.View.Current.Endpoints.GetValueOrDefault(endpoint) is { Spec.Published: not null }
             ? SetTable(leaving)
             : Success;
+
+    public override Task<KernelFault?> Prepare(EndpointId endpoint) => _links.Prepare(endpoint);
 
     /// <summary>
     /// Closes the endpoint's ports and, once its link is deleted, deletes its conntrack entries. Only the link
@@ -68,7 +68,10 @@ public sealed class NatStep(NodeContext node, NetlinkWorkerPool netlink) : Recon
 
         await Publish(endpoint, leaving, isEdit: false);
         var result = await deletion;
-        await netlink.Unplug([new DeleteConnections([.. state.Addresses.Select(a => a.Address)])]);
+        await netlink.Unplug([
+            .. result.Faults.Any(f => f is { Class: not FaultClass.NotFound }) ? [] : _links.GetRemovals(endpoint),
+            new DeleteConnections([.. state.Addresses.Select(a => a.Address)]),
+        ]);
         return result;
     }
 

@@ -67,7 +67,7 @@ internal sealed class HostAccess(HostNetworkActor network, NodeContext node, Net
         if (change is not var (address, isDesired))
             return;
         if (network.State.Spec is { HasNat: true })
-            services.Reconciler.Tell(new OwnRoute(DesiredNat.RouteTo(network.State, address), isDesired));
+            services.Reconciler.Tell(new OwnRoute(DesiredPrivateLinks.RouteTo(network.State, address), isDesired));
         if (network.State.Spec is not { HasHostAccess: true })
             return;
 

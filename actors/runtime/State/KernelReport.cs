@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Nat;
+
 namespace IpvlanActors.Runtime.State;
 
 /// <summary>The result of a reconciliation run. Published after every run.</summary>
@@ -67,6 +69,7 @@ public sealed record KernelReport(
                 {
                     CreateDummy op => op.Name == network.Parent?.Name,
                     CreateVlan op => op.Name == network.Parent?.Name,
+                    SetPrivateLink op => op.Link.Network == network.Network,
                     AddRoute op => network.Spec?.Subnets.Any(s => s.Prefix.Overlaps(op.Route.Destination)) == true,
                     var op => op.IsNeededBy(network.Spec, network.Parent?.Name),
                 }

@@ -23,7 +23,13 @@ public static class UninstallCommand
 
     private static readonly DesiredKernel Nothing = DesiredKernel.Empty with
     {
-        Features = [new DesiredNat(null, []), new DesiredServices(ServiceObjects.None), new DesiredWireGuard(null)],
+        Features =
+        [
+            new DesiredNat(null, []),
+            DesiredPrivateLinks.None,
+            new DesiredServices(ServiceObjects.None),
+            new DesiredWireGuard(null),
+        ],
     };
 
     public static Command Build()

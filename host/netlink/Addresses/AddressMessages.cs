@@ -24,8 +24,12 @@ internal static class AddressMessages
         writer.End();
     }
 
-    /// <summary>Adds a service address. It is deprecated from the start, so that IPv6 never selects it.</summary>
-    public static void AddService(ref NetlinkWriter writer, uint sequence, int index, Ip address)
+    public static void AddService(ref NetlinkWriter writer, uint sequence, int index, Ip address) =>
+        AddDeprecated(ref writer, sequence, index, address, Ownership.ServiceMetric);
+
+    /// <summary>Adds a single address. It is deprecated from the start, so that IPv6 never selects it.</summary>
+    /// <param name="metric">A metric that marks the address, or 0.</param>
+    public static void AddDeprecated(ref NetlinkWriter writer, uint sequence, int index, Ip address, uint metric = 0)
     {
         writer.Begin(Rtnetlink.RTM_NEWADDR, Nl.NLM_F_CREATE | Nl.NLM_F_EXCL, sequence);
         writer.Header(
@@ -39,7 +43,7 @@ internal static class AddressMessages
         writer.Address(IfAddr.IFA_LOCAL, address);
         writer.Address(IfAddr.IFA_ADDRESS, address);
         writer.U32(IfAddr.IFA_FLAGS, IfAddr.IFA_F_NOPREFIXROUTE | (address.IsV6 ? IfAddr.IFA_F_NODAD : 0u));
-        writer.U32(IfAddr.IFA_RT_PRIORITY, Ownership.ServiceMetric);
+        writer.U32(IfAddr.IFA_RT_PRIORITY, metric);
         // struct ifa_cacheinfo: the preferred and valid lifetimes, and two timestamps.
         ReadOnlySpan<uint> lifetimes = [0, uint.MaxValue, 0, 0];
         writer.Bytes(IfAddr.IFA_CACHEINFO, MemoryMarshal.AsBytes(lifetimes));

@@ -75,7 +75,7 @@ internal sealed partial class Sysctls : IDisposable
     public void SetForwarding(LinkName link, string value) => Write($"ipv4/conf/{link}/forwarding", value);
 
     /// <returns>The value, or an empty string if the setting is missing or has none.</returns>
-    private unsafe string Read(string setting)
+    public unsafe string Read(string setting)
     {
         const int MaxLength = 64;
         var fd = Open(setting, O_RDONLY);
@@ -98,7 +98,7 @@ internal sealed partial class Sysctls : IDisposable
     private void Set(LinkName link, string setting, string value) => Write($"ipv6/conf/{link}/{setting}", value);
 
     /// <summary>Writes a setting. Does nothing if the kernel does not have it.</summary>
-    private unsafe void Write(string setting, string value)
+    public unsafe void Write(string setting, string value)
     {
         var fd = Open(setting, O_WRONLY);
         if (fd < 0 && errno == Errno.ENOENT)

@@ -62,6 +62,20 @@ internal static class NeighbourMessages
     public static void Delete(ref NetlinkWriter writer, uint sequence, int index, Ip address) =>
         Write(ref writer, (Rtnetlink.RTM_DELNEIGH, sequence), index, address, 0);
 
+    /// <summary>Makes the link answer solicitations for an address.</summary>
+    public static void AddProxy(ref NetlinkWriter writer, uint sequence, int index, Ip address) =>
+        Write(ref writer, (Rtnetlink.RTM_NEWNEIGH, sequence), index, address, 0, Nl.NLM_F_CREATE, isProxy: true);
+
+    public static void DeleteProxy(ref NetlinkWriter writer, uint sequence, int index, Ip address) =>
+        Write(ref writer, (Rtnetlink.RTM_DELNEIGH, sequence), index, address, 0, isProxy: true);
+
+    public static void DumpProxies(ref NetlinkWriter writer, uint sequence)
+    {
+        writer.Begin(Rtnetlink.RTM_GETNEIGH, Nl.NLM_F_DUMP, sequence);
+        writer.Header(new ndmsg { ndm_flags = Neigh.NTF_PROXY });
+        writer.End();
+    }
+
     /// <summary>Requests the IPv4 and IPv6 neighbour entries of all links.</summary>
     public static void Dump(ref NetlinkWriter writer, uint sequence)
     {
@@ -112,7 +126,8 @@ internal static class NeighbourMessages
         Ip address,
         ushort state,
         ushort flags = 0,
-        ReadOnlySpan<byte> mac = default
+        ReadOnlySpan<byte> mac = default,
+        bool isProxy = false
     )
     {
         writer.Begin(header.Type, flags, header.Sequence);
@@ -122,6 +137,7 @@ internal static class NeighbourMessages
                 ndm_family = (byte)address.Family,
                 ndm_ifindex = index,
                 ndm_state = state,
+                ndm_flags = isProxy ? Neigh.NTF_PROXY : default,
             }
         );
         writer.Address(Neigh.NDA_DST, address);

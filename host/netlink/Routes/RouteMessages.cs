@@ -38,6 +38,8 @@ internal static class RouteMessages
             writer.Via(Rtnetlink.RTA_VIA, other);
         if (index != 0)
             writer.U32(Rtnetlink.RTA_OIF, (uint)index);
+        if (route.Source is { } source)
+            writer.Address(Rtnetlink.RTA_PREFSRC, source);
         WriteMetric(ref writer, route);
         if (route.Table != 0)
             writer.U32(Rtnetlink.RTA_TABLE, route.Table);
@@ -120,7 +122,8 @@ internal static class RouteMessages
         if (!IsSupportedRoute(header))
             return false;
         Ip? destination = null,
-            hop = null;
+            hop = null,
+            source = null;
         var index = 0;
         uint metric = 0,
             table = header.rtm_table,
@@ -134,6 +137,7 @@ internal static class RouteMessages
                 Rtnetlink.RTA_DST => (destination = attribute.Address) is null,
                 Rtnetlink.RTA_GATEWAY => (hop = attribute.Address) is null,
                 Rtnetlink.RTA_VIA => (hop = attribute.Via) is null,
+                Rtnetlink.RTA_PREFSRC => (source = attribute.Address) is null,
                 Rtnetlink.RTA_OIF => (index = attribute.I32) == 0,
                 Rtnetlink.RTA_PRIORITY => (metric = attribute.U32) == 0,
                 Rtnetlink.RTA_TABLE => (table = attribute.U32) == 0,
@@ -152,6 +156,7 @@ internal static class RouteMessages
             new(prefix, kind, hop, null, NormalizeMetric(prefix.Family, metric), header.rtm_protocol)
             {
                 OnLink = (header.rtm_flags & Rtnetlink.RTNH_F_ONLINK) != 0,
+                Source = header.rtm_protocol == Ownership.RouteProtocol ? source : null,
                 Mtu = limit == 0 ? mtu : 0,
                 AdvMss = advMss,
                 Table = table == Rtnetlink.RT_TABLE_MAIN ? 0 : table,

@@ -26,6 +26,8 @@ internal static class IfLink
     public const ushort IFLA_INFO_KIND = 1;
     public const ushort IFLA_INFO_DATA = 2;
 
+    public const ushort VETH_INFO_PEER = 1;
+
     public const ushort IFLA_VLAN_ID = 1;
     public const ushort IFLA_VLAN_PROTOCOL = 5;
 
@@ -58,6 +60,7 @@ internal static class IfLink
 
     public const uint IFF_UP = 0x1;
     public const uint IFF_LOOPBACK = 0x8;
+    public const uint IFF_NOARP = 0x80;
     public const uint IFF_LOWER_UP = 0x10000;
 
     /// <summary>LOOPBACK_IFINDEX: lo is the first link of every namespace.</summary>

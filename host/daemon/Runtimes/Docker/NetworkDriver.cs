@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Macvlan;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Runtimes;
 using Route = IpvlanActors.Domain.Kernel.Route;
@@ -81,7 +82,7 @@ internal sealed class NetworkDriver(
         var skip =
             NetworkOptions.IsGatewayDisabled(options)
             || (
-                IsRouted(options)
+                NeedsNoGateway(options)
                 && !(
                     options.TryGetValue(NetworkKey, out var name)
                     && ReferenceResolver.ResolveOwnName(name, models).Refusal is null
@@ -90,8 +91,8 @@ internal sealed class NetworkDriver(
         return new() { ["SkipIPv4"] = skip, ["SkipIPv6"] = skip };
     }
 
-    private static bool IsRouted(ImmutableSortedDictionary<string, string> options) =>
-        NetworkOptions.Mode.GetValue(options) is "l3" or "l3s";
+    private static bool NeedsNoGateway(ImmutableSortedDictionary<string, string> options) =>
+        NetworkOptions.Mode.GetValue(options) is "l3" or "l3s" && !NetworkOptions.Nat.IsEnabled(options);
 
     private async Task<JsonObject> Create(CreateNetworkCall call)
     {
@@ -229,7 +230,7 @@ internal sealed class NetworkDriver(
     private NetworkRequest BuildRequest(string name, RuntimeNetwork requested, IpamData[] data)
     {
         var pending = data.Select(d => GetPendingPool(d)).ToList();
-        var wasSkipped = IsRouted(requested.Options) && data.All(d => string.IsNullOrEmpty(d.Gateway));
+        var wasSkipped = NeedsNoGateway(requested.Options) && data.All(d => string.IsNullOrEmpty(d.Gateway));
         var noGateway = wasSkipped || NetworkOptions.IsGatewayDisabled(requested.Options);
         return new()
         {
@@ -331,7 +332,8 @@ internal sealed class NetworkDriver(
 
         // dockerd rejects a response that repeats a value from its request.
         var endpoint = reply.Match(created => created.Endpoint, refused => throw new RefusedException(refused));
-        var link = given is null && endpoint.Spec.Mac is { } chosen ? new JsonObject { ["MacAddress"] = chosen } : [];
+        var chosen = hasNat ? PrivateLink.GetMac(endpoint.Spec, endpoint.Addresses) : endpoint.Spec.Mac;
+        var link = given is null && chosen is not null ? new JsonObject { ["MacAddress"] = chosen } : [];
         foreach (var address in endpoint.Addresses.Where(a => usesDhcp && (a.Address.IsV4 || command.Ip6 is null)))
             link[address.Address.IsV4 ? "Address" : "AddressIPv6"] = address.ToString();
         return new() { ["Interface"] = link };
