@@ -25,6 +25,7 @@ internal static class NetworkOptionKeys
         "host_access",
         "nat",
         "nat_allow",
+        "com.docker.network.host_ipv4",
         "addresses",
         "host_address",
         "dns",

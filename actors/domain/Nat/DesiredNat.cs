@@ -136,7 +136,7 @@ public sealed record DesiredNat(NatRules? Rules, ImmutableArray<LinkName> Parent
             Admitted =
             [
                 .. from network in networks
-                from source in NatAllowOption.GetAll(network.Spec!)
+                from source in NatAllowOption.GetPrefixes(network.Spec!)
                 from subnet in network.Spec!.GetSubnets(source.Family)
                 select new Admission(source, subnet.Prefix),
             ],

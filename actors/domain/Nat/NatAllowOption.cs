@@ -1,41 +1,50 @@
 namespace IpvlanActors.Domain.Nat;
 
-/// <summary>Declares the <c>nat_allow</c> option, which lists the exceptions of <c>nat=only</c>.</summary>
+/// <summary>Declares the <c>nat_allow</c> option, which lists the exceptions to a NAT network's isolation.</summary>
 public static class NatAllowOption
 {
     private const string Key = "nat_allow";
 
     public static NetworkOption Option { get; } =
-        new(Key, "Addresses and prefixes that may reach every port despite nat=only, separated by commas")
+        new(Key, "Addresses, prefixes and networks that may reach every port despite NAT, separated by commas")
         {
             Effect = ChangeEffect.Immediate,
-            Placeholder = "PREFIX",
+            Placeholder = "SOURCE",
             DefaultText = "none",
             ValidateText = (_, value) => Split(value).Select(CheckSyntax).FirstOrDefault(r => r is not null),
         };
 
-    public static IEnumerable<Prefix> GetAll(NetworkSpec spec) =>
+    public static IEnumerable<Prefix> GetPrefixes(NetworkSpec spec) =>
         Split(Option.GetValue(spec.Options)).Select(Parse).OfType<Prefix>().Distinct();
+
+    /// <summary>Returns the names of networks, which need not exist yet.</summary>
+    public static IEnumerable<string> GetNames(NetworkSpec spec) =>
+        Split(Option.GetValue(spec.Options)).Where(IsName).Distinct();
 
     internal static IEnumerable<Refusal> Check(ImmutableSortedDictionary<string, string> options)
     {
-        if (Option.GetValue(options).Length > 0 && !NetworkOptions.IsOnlyNat(options))
+        if (Option.GetValue(options).Length > 0 && !NetworkOptions.Nat.IsEnabled(options))
         {
             yield return new(
                 RefusalCodes.OptionInvalid,
-                $"invalid option {Option.Format(options)}: it requires nat=only. Set that, or remove {Key}."
+                $"invalid option {Option.Format(options)}: it requires nat=on. Set that, or remove {Key}."
             );
         }
     }
 
     private static Refusal? CheckSyntax(string text) =>
-        Parse(text) is { IsDefault: false }
+        Parse(text) is not null || IsName(text)
             ? null
             : new(
                 RefusalCodes.OptionInvalid,
-                $"invalid option {Key}: '{text}' is not valid. Use addresses, or prefixes without host bits, as in "
-                    + "192.0.2.7,198.51.100.0/24. To allow every machine, use nat=full."
+                $"invalid option {Key}: '{text}' is not valid. Use addresses, prefixes without host bits or network "
+                    + "names, as in 192.0.2.7,198.51.100.0/24,monitoring."
             );
+
+    /// <summary>Takes digits with dots for a mistyped address or range, although a network may have that name.</summary>
+    private static bool IsName(string text) =>
+        NetworkSpecReader.IsValidName(text)
+        && !(text.Contains('.') && text.All(c => char.IsAsciiDigit(c) || c is '.' or '-'));
 
     private static string[] Split(string value) =>
         value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);

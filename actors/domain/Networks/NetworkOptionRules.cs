@@ -15,6 +15,7 @@ internal static class NetworkOptionRules
             .. CheckWithinRack(options, parents),
             .. PolicyOption.Check(options, parents),
             .. NatAllowOption.Check(options),
+            .. HostIpv4Option.Check(options),
             .. MacvlanOptions.Check(options),
         ];
 

@@ -301,6 +301,7 @@ public static class NetworkOptions
         DefaultRoute,
         HostAddress,
         NatAllowOption.Option,
+        HostIpv4Option.Option,
         Flag,
         MacvlanOptions.Mode,
         ParentAt,

@@ -163,13 +163,14 @@ public static class NetworkSpecReader
         return spec with { Subnets = spec.Subnets.Insert(0, subnet), WantsDefaultSubnet = false };
     }
 
+    internal static bool IsValidName(string name) =>
+        name.Length is > 0 and <= InputLimits.MaxNetworkNameLength
+        && char.IsAsciiLetterOrDigit(name[0])
+        && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-');
+
     private static void CheckName(string name, List<Refusal> refusals)
     {
-        var ok =
-            name.Length is > 0 and <= InputLimits.MaxNetworkNameLength
-            && char.IsAsciiLetterOrDigit(name[0])
-            && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-');
-        if (!ok)
+        if (!IsValidName(name))
         {
             refusals.Add(
                 new(

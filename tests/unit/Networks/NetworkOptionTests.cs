@@ -90,6 +90,7 @@ public class NetworkOptionTests
             { Key: "host_address" } => ["10.1.0.8", "10.1.0.9"],
             { Key: "service_address" } => ["10.1.0.8@web", "10.1.0.9@web"],
             { Key: "nat_allow" } => ["192.0.2.8", "192.0.2.0/24"],
+            { Key: "com.docker.network.host_ipv4" } => ["192.0.2.8", "192.0.2.8,192.0.2.9"],
             { Values.IsEmpty: true } => ["eth1", "eth2"],
             _ => [.. option.Values],
         };
@@ -109,7 +110,7 @@ public class NetworkOptionTests
                 : option == NetworkOptions.Addresses6 ? "10.1.0.0/16"
                 : "10.1.0.0/16 2001:db8::/64",
             option == NetworkOptions.HostAddress ? "parent=eth0 host_access=true"
-                : option.Key == "nat_allow" ? "parent=eth0 nat=only"
+                : option.Key is "nat_allow" or "com.docker.network.host_ipv4" ? "parent=eth0 nat=only"
                 : option == NetworkOptions.WithinRack || option == EncryptionOption.Option
                     ? "parent=eth0 ipvlan_mode=l3"
                 : "parent=eth0"
