@@ -30,7 +30,8 @@ public sealed record TraceEndDetail(string Name, string Host, string Network, st
 
 /// <summary>One step of a trace.</summary>
 /// <param name="Name">
-/// link, policy, container-route, host-route, next-hop, remote-endpoint, return-path, probe, port or mtu.
+/// service-address, link, policy, isolation, conntrack, firewall, container-route, host-route, next-hop,
+/// remote-endpoint, return-path, probe, port or mtu.
 /// </param>
 /// <param name="Status">ok, broken, unverified or skipped.</param>
 /// <param name="Fix">The action to take, or empty.</param>

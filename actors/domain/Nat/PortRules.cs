@@ -60,6 +60,15 @@ public static class PortRules
             );
         }
 
+        if (network.Internal)
+        {
+            return new(
+                RefusalCodes.PortInvalid,
+                $"cannot publish port {ports.All[0]}: network {network.Name} is internal. Publish it through a NAT "
+                    + "network that was created without '--internal'."
+            );
+        }
+
         return (
             from port in ports.All
             where

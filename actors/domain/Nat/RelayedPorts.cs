@@ -10,10 +10,9 @@ public static class RelayedPorts
 {
     private static readonly Ip Any = Ip.FromBits(0, 0, IpFamily.V6);
 
-    /// <summary>Only <c>nat=only</c> relays ports that name no address, so that an upgrade opens none.</summary>
     public static IEnumerable<PortForward> List(EndpointState endpoint, NetworkSpec network) =>
         from port in endpoint.Spec.Published?.All ?? []
-        where port.HostAddress?.IsV6 ?? network.HasOnlyNat
+        where port.HostAddress is not { IsV4: true }
         where IsLoopback(port) || !endpoint.Addresses.Any(a => a.Address.IsV6)
         where FindObstacle(port, network, endpoint.Names.Runtime) is null
         from target in endpoint.Addresses.Select(a => a.Address).OrderBy(a => a.IsV6).Take(1)
@@ -23,8 +22,7 @@ public static class RelayedPorts
 
     /// <summary>Returns why the daemon cannot relay a port, or null.</summary>
     public static string? FindObstacle(PublishedPort port, NetworkSpec network, string runtime) =>
-        !network.HasFullNat ? "it requires nat=only or nat=full"
-        : PolicyOption.GetValue(network) != PolicyOption.Open ? "it would hide the clients from network policy"
+        PolicyOption.GetValue(network) != PolicyOption.Open ? "it would hide the clients from network policy"
         : runtime is not ("" or EndpointNames.Docker) ? "the container runtime may bind the port itself"
         : port.Following > 0 ? $"it is limited to {PortList.MaxEntries} ports"
         : null;

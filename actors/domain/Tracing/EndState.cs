@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Nat;
-
 namespace IpvlanActors.Domain.Tracing;
 
 /// <summary>The state of one container and its host with respect to the other end of a trace.</summary>
@@ -26,6 +24,9 @@ public sealed record EndState
     public LinkInfo? Parent { get; init; }
 
     public bool IsParentInContainer { get; init; }
+
+    /// <summary>The host's link to a NAT network, or empty if the container's link is on the parent.</summary>
+    public string GatewayLink { get; init; } = "";
 
     /// <summary>The host's address on the parent link, or null if it has none in the traced family.</summary>
     public Ip? HostAddress { get; init; }
@@ -63,6 +64,9 @@ public sealed record EndState
     /// <summary>The probe packets seen on the host's links, or null if they were not captured.</summary>
     public Sightings? Seen { get; init; }
 
+    /// <summary>The nftables rule or policy on the host that dropped a probe through NAT, or empty.</summary>
+    public string DroppedBy { get; init; } = "";
+
     /// <summary>The target's counter increase during the probe, or null if it was not measured.</summary>
     public EchoCounters? Echoes { get; init; }
 
@@ -70,11 +74,10 @@ public sealed record EndState
     public ProbeResult? Probe { get; init; }
 
     /// <summary>Whether the container's packets to the other end pass through the host's routing table.</summary>
-    public bool IsRoutedByHost => !Type.HasNeighbours && !IsParentInContainer;
+    public bool IsRoutedByHost => HasGateway || (!Type.HasNeighbours && !IsParentInContainer);
 
-    /// <summary>Whether the container's packets return to the parent through a <see cref="Hairpin"/>.</summary>
-    public bool UsesHairpin =>
-        Type.IsVepa && HostRoute?.Device.StartsWith(CreateNatLink.NamePrefix, StringComparison.Ordinal) == true;
+    /// <summary>Whether the host forwards the container's packets from <see cref="GatewayLink"/>.</summary>
+    public bool HasGateway => GatewayLink.Length > 0;
 
     /// <summary>The link other than the parent by which translated packets leave the host, or null.</summary>
     public string? NatUplink =>

@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Nat;
+
 namespace IpvlanActors.Domain.Tracing;
 
 /// <summary>Evaluates one direction of a path: the requests from the source, or the replies from the target.</summary>
@@ -12,17 +14,23 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
 
     private string Kind => state.Type.Kind;
 
-    /// <summary>Whether both containers use the same link of one host as their parent.</summary>
+    /// <summary>Whether both containers have their links on the same parent or private link of one host.</summary>
     private bool SharesParent =>
         to.State is { IsParentInContainer: false } other
         && !state.IsParentInContainer
-        && (from.Host, state.ParentName) == (to.Host, other.ParentName);
+        && (from.Host, state.ParentName, state.GatewayLink) == (to.Host, other.ParentName, other.GatewayLink);
 
-    /// <summary>Whether the packets stay in the host. In L2 mode, they do not if they go to a gateway.</summary>
+    /// <summary>Whether the link's driver delivers the packets. It does not if they go to a gateway.</summary>
     private bool IsDirect =>
-        SharesParent
-        && (!state.Type.IsVepa || state.UsesHairpin)
-        && (!state.Type.HasNeighbours || state.ContainerRoute?.Gateway is null);
+        SharesParent && !state.Type.IsVepa && (!state.Type.HasNeighbours || state.ContainerRoute?.Gateway is null);
+
+    /// <summary>Whether the host routes the packets to one of its own NAT containers.</summary>
+    private bool IsForwardedLocally =>
+        !IsDirect
+        && from.Host == to.Host
+        && state.HostRoute?.Device.StartsWith(PrivateLink.GatewayPrefix, StringComparison.Ordinal) == true;
+
+    private bool IsForHost => state is { IsPeerOwnHost: true, HasGateway: true };
 
     /// <summary>The route that selects the next hop on the wire.</summary>
     private RouteInfo? LastRoute => state.IsRoutedByHost ? state.HostRoute : state.ContainerRoute;
@@ -82,6 +90,18 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
 
     public Verdict CheckHostRoute()
     {
+        if (IsForHost)
+            return Verdict.Ok($"{to.Address} belongs to {from.Host}");
+        if (from.Host == to.Host && to.State is { } other && other.HasGateway != state.HasGateway)
+        {
+            var (direct, end) = state.HasGateway ? (other, to) : (state, from);
+            return Verdict.Broken(
+                $"{from.Host} routes the packets of NAT networks, but {direct.Type.Kind} does not connect {end.Name} "
+                    + "to its own host",
+                $"Connect {from.Name} and {to.Name} to the same network."
+            );
+        }
+
         if (state.IsPeerOwnHost)
         {
             return Verdict.Broken(
@@ -92,7 +112,9 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
         }
 
         if (IsDirect)
-            return Verdict.Skipped($"both containers are on {state.ParentName} of {from.Host}");
+            return Verdict.Skipped(
+                $"both containers are on {(state.HasGateway ? state.GatewayLink : state.ParentName)} of {from.Host}"
+            );
         if (!state.IsRoutedByHost)
             return Verdict.Skipped($"the routes of {from.Host} do not apply to this link");
         return state.HostRoute switch
@@ -112,7 +134,7 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
                 $"{to.Address} is in a container subnet, but no known container has it ({route.Text})",
                 $"Check the address with 'ipvlanctl whois {to.Address}'."
             ),
-            _ when state.IsTranslated => Verdict.Broken(
+            _ when state.IsTranslated || state.HasGateway => Verdict.Broken(
                 $"{from.Host} has no route to {to.Address}",
                 $"Containers in a NAT network use the host's routes. Check 'ip route get {to.Address}' on {from.Host}."
             ),
@@ -141,6 +163,10 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
                 : Verdict.Ok($"{Kind} delivers the packets within {from.Host}");
         }
 
+        if (IsForwardedLocally)
+            return Verdict.Ok($"{from.Host} forwards the {Packets} to {state.HostRoute!.Device}");
+        if (IsForHost)
+            return Verdict.Skipped($"the {Packets} pass the input chain of {from.Host}");
         if (LastRoute is not { Discards: false } route)
         {
             return state.DeadHop is { } dead
@@ -188,13 +214,12 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
             return state.Type.IsPrivate || state.ContainerRoute is not { Discards: false }
                 ? null
                 : Verdict.Broken(
-                    $"the {Packets} do not reach {to.Name}: a firewall in one of the containers "
-                        + $"{(state.UsesHairpin ? "or in the host's output chain " : "")}drops them",
+                    $"the {Packets} do not reach {to.Name}: a firewall in one of the containers drops them",
                     EndChecks.DescribeContainerFilters(to, receiver)
                 );
         }
 
-        return HasArrived == true
+        return HasArrived == true || IsForwardedLocally
             ? Verdict.Broken(
                 $"the {Packets} arrive at {to.Host}, but do not reach {to.Name}: a firewall or rp_filter drops them",
                 EndChecks.DescribeInboundFilters(to, receiver)
@@ -236,7 +261,7 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
                 $"Check that {hop} is up and is the right gateway. {DescribeSegment()}"
             );
         }
-        return to.State is { } other && EndChecks.CheckLink(to, other).IsBroken
+        return to.State is { } other && EndChecks.CheckLink(to, other, from).IsBroken
             ? Verdict.Skipped($"{text}, because its own link is broken")
             : Verdict.Broken(
                 text,
@@ -252,7 +277,7 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
             return $"Check that {uplink} on {from.Host} is connected to the right segment.";
         if (SharesParent && state.Type.IsVepa)
             return $"In vepa mode, the switch must send packets back to {state.ParentName}. Enable hairpin mode there.";
-        return !state.Type.SharesParentMac
+        return !state.Type.SharesParentMac && !state.HasGateway
             ? $"{DescribeSwitches()} Run 'ipvlanctl doctor' on {from.Host} to check for a MAC address filter."
             : DescribeSwitches();
     }

@@ -33,8 +33,20 @@ public sealed class TraceDiagnosis
     private bool HasReplied => _target.State?.Echoes is { } echoes && CoversProbe(echoes.Replies);
 
     /// <param name="port">The TCP port that was tested, or 0 for none.</param>
-    public static TraceReport Diagnose(TraceEnd source, TraceEnd target, int port = 0) =>
-        new(source, target, [.. new TraceDiagnosis(source, target).GetSteps(port).Select(s => AddHost(s, target))]);
+    /// <param name="from">The source's network, or null if it is unknown.</param>
+    /// <param name="to">The target's network, or null for a plain address.</param>
+    public static TraceReport Diagnose(
+        TraceEnd source,
+        TraceEnd target,
+        int port = 0,
+        NetworkSpec? from = null,
+        NetworkSpec? to = null
+    )
+    {
+        var isolation = from is null ? null : IsolationStep.Check(source, from, target, to);
+        var steps = new TraceDiagnosis(source, target).GetSteps(port, isolation);
+        return new(source, target, [.. steps.Select(s => AddHost(s, target))]);
+    }
 
     /// <summary>Returns the step that blames a check of source addresses in either direction, or null.</summary>
     public static TraceStep? FindSourceCheck(TraceEnd source, TraceEnd target)
@@ -49,19 +61,35 @@ public sealed class TraceDiagnosis
     /// <summary>Ignores a small increase, because the counters include pings from other senders.</summary>
     private bool CoversProbe(long count) => _probe is { Sent: > 0 } && count * 2 > _probe.Sent;
 
-    private IEnumerable<TraceStep> GetSteps(int port)
+    private IEnumerable<TraceStep> GetSteps(int port, Verdict? isolation)
     {
-        var link = _source.State is { } state ? EndChecks.CheckLink(_source, state) : DescribeFailedQuery(_source);
+        var link = _source.State is { } state
+            ? EndChecks.CheckLink(_source, state, _target)
+            : DescribeFailedQuery(_source);
         yield return UnlessResponded(link).ToStep(StepNames.Link);
 
         // After a broken step, the packets' absence from later ones is a consequence and not a finding.
         var blocker = link.IsBroken && !HasResponded ? StepNames.Link : null;
+        if (isolation is not null)
+        {
+            // Hosts that run version 1.2 do not isolate networks.
+            if (isolation.IsBroken && HasResponded)
+                isolation = new(StepStatus.Ok, $"{isolation.Text}, but not all hosts enforce that yet", isolation.Fix);
+            yield return isolation.ToStep(StepNames.Isolation);
+            blocker ??= isolation.IsBroken ? StepNames.Isolation : null;
+        }
+
         var hasFailed = _probe is not null && (!HasResponded || _probe.Port == PortState.NoResponse);
         if (blocker is null && hasFailed && (FindFullTable(_source) ?? FindFullTable(_target)) is { } owner)
         {
             var text = $"the conntrack table of {owner} is full, so new connections are dropped";
             yield return Verdict.Broken(text, TrackingUse.Fix).ToStep(blocker = StepNames.Conntrack);
         }
+
+        // A rule that rejects a connection makes its port look closed.
+        var isUnserved = hasFailed || _probe is { RoundTrip: not null, Port: PortState.Refused };
+        if (blocker is null && isUnserved && (FindDrop(_source) ?? FindDrop(_target)) is { } drop)
+            yield return drop.ToStep(blocker = StepNames.Firewall);
 
         (string, Func<Leg, Verdict>)[] checks =
         [
@@ -107,6 +135,11 @@ public sealed class TraceDiagnosis
             _ => null,
         };
 
+    private static Verdict? FindDrop(TraceEnd end) =>
+        end.State is { DroppedBy: { Length: > 0 } rule } state
+            ? Verdict.Broken($"{rule} drops the packets on {end.Host}", NetfilterDrop.Advise(rule, state.IsPeerOwnHost))
+            : null;
+
     private Verdict UnlessResponded(Verdict verdict) =>
         verdict.IsBroken && HasResponded
             ? Verdict.Ok($"{_target.Name} responds, so the packets pass this step")
@@ -132,7 +165,7 @@ public sealed class TraceDiagnosis
             );
         }
 
-        var link = EndChecks.CheckLink(_target, state);
+        var link = EndChecks.CheckLink(_target, state, _source);
         if (HasResponded || link.IsBroken)
             return UnlessResponded(link);
         return isReached && IsDelivered == false ? _forward?.FindInboundDrop() ?? link : link;
@@ -146,7 +179,7 @@ public sealed class TraceDiagnosis
             return isReached ? CheckReturnFromAddress() : Verdict.Skipped($"no request reached {_target.Name}");
         if (_return is null || _target.State is not { } state)
             return Verdict.Unverified($"requires the state of {_target.Host}");
-        if (EndChecks.CheckLink(_target, state).IsBroken)
+        if (EndChecks.CheckLink(_target, state, _source).IsBroken)
             return Verdict.Skipped($"depends on the step {StepNames.RemoteEndpoint}");
         Verdict[] routes = [_return.CheckContainerRoute(), _return.CheckHostRoute()];
         if (routes.FirstOrDefault(r => r.IsBroken) is { } broken)

@@ -65,7 +65,9 @@ public static class StepNames
     public const string ServiceAddress = "service-address";
     public const string Link = "link";
     public const string Policy = "policy";
+    public const string Isolation = "isolation";
     public const string Conntrack = "conntrack";
+    public const string Firewall = "firewall";
     public const string ContainerRoute = "container-route";
     public const string HostRoute = "host-route";
     public const string NextHop = "next-hop";

@@ -37,7 +37,13 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
         if (selection is null)
             return refusal!;
         var (source, target) = await Probe(context.Node, selection, (ushort)(Port ?? 0));
-        var report = TraceDiagnosis.Diagnose(source, target, Port ?? 0);
+        var report = TraceDiagnosis.Diagnose(
+            source,
+            target,
+            Port ?? 0,
+            context.Models.GetSpec(selection.Source.Network),
+            selection.Target is { } entry ? context.Models.GetSpec(entry.Network) : null
+        );
         return AddServiceStep(AddPolicyStep(report, selection, context), selection.TargetAddress, context.Models);
     }
 

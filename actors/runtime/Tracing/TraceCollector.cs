@@ -55,24 +55,24 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
             IsIsolated = spec.IsIsolated,
             ParentName = parentName.Value,
             IsParentInContainer = state.Parent is not null,
+            GatewayLink = spec.HasNat ? PrivateLink.GetGatewayName(state.Network).Value : "",
             Block = network.Blocks.Keys.Where(b => b.Contains(end.Address)).Cast<Prefix?>().FirstOrDefault(),
         };
         if (state is not { IsJoined: true, Sandbox: { } sandbox })
             return new TraceStateReply(known);
         var alias = Ownership.SlaveAlias(state.Network, state.Endpoint);
+        var endpoint = new InspectedEndpoint(sandbox, alias, parentName, end.Address, end.Peer)
+        {
+            PrivateLinks = spec.HasNat
+                ? [PrivateLink.GetGatewayName(state.Network), PrivateLink.GetEndName(state.Network)]
+                : [],
+        };
         try
         {
             // The inspector blocks for seconds, so it must not use a pool thread.
             return new TraceStateReply(
                 await Task.Factory.StartNew(
-                    () =>
-                        inspect(
-                            new(sandbox, alias, parentName, end.Address, end.Peer),
-                            known with
-                            {
-                                Netns = sandbox.Path,
-                            }
-                        ),
+                    () => inspect(endpoint, known with { Netns = sandbox.Path }),
                     cancel,
                     TaskCreationOptions.LongRunning,
                     TaskScheduler.Default
@@ -119,13 +119,21 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
         var before = inspector.Inspect(endpoint, known);
         if (!before.CanProbe || endpoint.Peer.Family != endpoint.Address.Family)
             return before;
-        using var capture = inspector.StartCapture(endpoint.Address.Family, query.Plan.EchoId);
+        using var capture = inspector.StartCapture(endpoint, query.Plan.EchoId);
         var probe = inspector.Probe(endpoint, query.Plan);
 
         // Read the state again, because only the probe makes the kernel resolve the next hop.
-        var state = inspector.Inspect(endpoint, known) with { Seen = capture?.Read() };
+        var state = inspector.Inspect(endpoint, known) with
+        {
+            Seen = capture?.Read(),
+            DroppedBy = capture?.FindDrop() ?? "",
+        };
         var isUnanswered = probe is { RoundTrip: null } && state.Seen?.HasFlag(Sightings.RequestOut) == true;
-        if (query.PingsFromHost && isUnanswered && state is { IsRoutedByHost: true, IsIsolated: false })
+        if (
+            query.PingsFromHost
+            && isUnanswered
+            && state is { IsRoutedByHost: true, IsIsolated: false, HasGateway: false }
+        )
             probe = probe! with { RepliesToHost = inspector.PingFromHost(endpoint) };
         return state with { Probe = probe };
     }
@@ -139,7 +147,7 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
         var counters = inspector.ReadCounters(endpoint);
         var watch = new Watch(
             counters,
-            inspector.StartCapture(endpoint.Address.Family, query.EchoId),
+            inspector.StartCapture(endpoint, query.EchoId),
             node.Clock.CreateTimer(_ => Take(query)?.Dispose(), null, WatchTimeout, Timeout.InfiniteTimeSpan)
         );
         if (!_watches.TryAdd(query, watch))
@@ -153,6 +161,7 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
         return inspector.Inspect(endpoint, known) with
         {
             Seen = watch?.Capture?.Read(),
+            DroppedBy = watch?.Capture?.FindDrop() ?? "",
             Echoes = watch?.Counters is { } before ? inspector.ReadCounters(endpoint)?.Since(before) : null,
         };
     }

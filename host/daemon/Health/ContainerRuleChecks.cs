@@ -9,6 +9,8 @@ namespace IpvlanActors.Daemon.Health;
 /// </summary>
 internal static class ContainerRuleChecks
 {
+    private const string Fix = "Use a network with ipvlan_mode=l3 or nat=on";
+
     /// <summary>The programs that discard a datagram unless they know the interface in its IP_PKTINFO.</summary>
     private static readonly string[] StrictServers = ["dnsmasq", "pihole-FTL"];
 
@@ -26,7 +28,7 @@ internal static class ContainerRuleChecks
         var endpoints = view
             .Endpoints.Values.Where(e => e is { IsJoined: true, Sandbox.IsHost: false })
             .Select(e => (Endpoint: e, Network: view.Networks.GetValueOrDefault(e.Network)?.Spec))
-            .Where(e => e.Network is { Mode: IpvlanMode.L3S, IsRouted: true })
+            .Where(e => e.Network is { LinkType.UsesHostHooks: true, IsRouted: true })
             .ToList();
         var servers = endpoints.Count > 0 ? FindStrictServers() : [];
         return [.. endpoints.SelectMany(e => Inspect(e.Endpoint, e.Network!, servers))];
@@ -39,10 +41,7 @@ internal static class ContainerRuleChecks
     )
     {
         var (owner, findings) = (PortRules.DescribeOwner(endpoint), new List<HealthCondition>());
-        var (cause, fix) = (
-            $"because network {network.Name} uses L3S mode",
-            $"Use a network with {(network.HasNat ? "nat=only" : "ipvlan_mode=l3")}"
-        );
+        var cause = $"because network {network.Name} uses L3S mode";
         try
         {
             var alias = Ownership.SlaveAlias(endpoint.Network, endpoint.Endpoint);
@@ -52,7 +51,7 @@ internal static class ContainerRuleChecks
                     CheckResult.Warning(
                         $"{owner} has netfilter rules ({string.Join(", ", chains)}), but traffic from other machines "
                             + $"bypasses them, {cause}",
-                        $"{fix}, or move the rules to the host's input chain."
+                        $"{Fix}, or move the rules to the host's input chain."
                     )
                 );
             }
@@ -63,7 +62,7 @@ internal static class ContainerRuleChecks
                     CheckResult.Warning(
                         $"{owner} filters its output ({string.Join(", ", filters)}), as a VPN kill switch does. Those "
                             + $"rules take its replies to other machines for new connections, {cause}",
-                        $"{fix}."
+                        $"{Fix}."
                     )
                 );
             }
@@ -76,7 +75,7 @@ internal static class ContainerRuleChecks
                 findings.Add(
                     CheckResult.Warning(
                         $"{owner} runs {server}, which by default ignores UDP queries from other machines, {cause}",
-                        $"{fix}."
+                        $"{Fix}."
                     )
                 );
             }

@@ -5,8 +5,8 @@ using IpvlanActors.Netlink.Nftables;
 namespace IpvlanActors.Daemon.Health;
 
 /// <summary>
-/// Checks whether the host's firewall drops connections to the containers of L3S networks. A ping cannot show this,
-/// because most firewalls accept ICMP and replies. Findings are warnings, because the drop may be intended.
+/// Checks whether the host's firewall drops the connections of L3S and NAT networks. A ping cannot show this, because
+/// most firewalls accept ICMP and replies. Findings are warnings, because the drop may be intended.
 /// </summary>
 internal static class FirewallChecks
 {
@@ -26,156 +26,73 @@ internal static class FirewallChecks
     {
         var networks = view
             .Networks.Values.Where(n =>
-                n is { Spec: { IsRouted: true, Mode: IpvlanMode.L3S } or { HasHairpin: true }, Parent: not null }
+                n
+                    is { Spec: { IsRouted: true, LinkType.UsesHostHooks: true }, Parent: not null }
+                        or { Spec.HasNat: true }
             )
             .OrderBy(n => n.Spec!.Name, StringComparer.Ordinal)
             .ToList();
         if (networks.Count == 0)
             return [];
-        if (await listRuleset() is not { } json || TryParse(json) is not { } ruleset)
+        if (await Read(listRuleset) is not { } ruleset)
             return [CheckResult.Passed("not checked: 'nft --json list ruleset' is not installed or failed")];
-        machine ??= new("/");
-        var findings = networks
-            .SelectMany(n =>
-                Evaluate(n.Spec!, n.Parent!.Name, ruleset)
-                    .Concat(hasPeers ? EvaluatePeers(n.Spec!, n.Parent.Name, ruleset) : [])
-                    .Concat(EvaluateForwarding(n.Spec!, n.Parent.Name, ruleset, machine))
-                    .Concat(EvaluateOutput(n.Spec!, n.Parent!.Name, ruleset))
-                    .Concat(PublishedPortChecks.CheckBans(n, view, ruleset))
-                    .Concat(PublishedPortChecks.CheckOutboundBans(n, ruleset))
-                    .Concat(PublishedPortChecks.CheckBridgeBans(n, ruleset, machine))
-                    .Concat(
-                        kernel is null ? [] : PublishedPortChecks.CheckOtherLinks(n, view, ruleset, kernel, machine)
-                    )
-            )
-            .ToList();
-        var kind = networks.Exists(n => n.Spec!.Mode == IpvlanMode.L3S) ? "L3S" : "NAT";
+        var nat = new NatFirewallChecks(view, ruleset, machine ?? new("/"));
+        List<HealthCondition> findings =
+        [
+            .. networks.Where(n => !n.Spec!.HasNat).SelectMany(n => CheckL3S(n.Spec!, n.Parent!.Name, ruleset)),
+            .. nat.CheckForwarding(hasPeers, includesFirewalld: true),
+            .. kernel is null ? [] : nat.CheckOtherLinks(kernel),
+            .. nat.DescribeInput(),
+        ];
         return findings.Count > 0
             ? findings
-            : [CheckResult.Passed($"no nftables chain drops connections to {kind} networks by default")];
+            : [CheckResult.Passed("no nftables chain drops the connections of L3S or NAT networks by default")];
     }
 
     /// <summary>
-    /// Checks only the networks that do not work at all behind a dropping forward chain: those with nat=full, and L3S
-    /// networks whose parent lacks the default route. Other hosts skip the listing, which is slow with large rulesets
-    /// such as kube-proxy's.
+    /// Returns a warning for each chain that drops the forwarded traffic of the view's NAT networks. Their links need
+    /// not exist yet, because the chains that the daemon opens itself are taken as open.
     /// </summary>
-    public static async Task<IReadOnlyList<HealthCondition>> RunForForwardedNat(
+    /// <inheritdoc cref="Run"/>
+    public static async Task<IReadOnlyList<HealthCondition>> FindForwardDrops(
         HostView view,
+        bool hasPeers,
         Func<Task<string?>> listRuleset,
         MachineFiles machine
-    )
-    {
-        var networks = view
-            .Networks.Values.Where(n => n is { Spec.HasNat: true, Parent: not null })
-            .Where(n =>
-                n.Spec!.HasHairpin
-                    ? n.Spec.HasFullNat
-                    : n.Spec.Subnets.Any(s => GetUplink(machine, s) is { } uplink && uplink != n.Parent!.Name)
-            )
-            .ToList();
-        if (networks.Count == 0 || await listRuleset() is not { } json || TryParse(json) is not { } ruleset)
-            return [];
-        return
-        [
-            .. networks.SelectMany(n =>
-                EvaluateForwarding(n.Spec!, n.Parent!.Name, ruleset, machine)
-                    .Concat(EvaluateOutput(n.Spec!, n.Parent!.Name, ruleset))
-            ),
-        ];
-    }
+    ) =>
+        view.Networks.Values.Any(n => n.Spec is { HasNat: true }) && await Read(listRuleset) is { } ruleset
+            ? [.. new NatFirewallChecks(view, ruleset, machine).CheckForwarding(hasPeers, includesFirewalld: false)]
+            : [];
+
+    /// <summary>
+    /// Checks this machine for the monitor. Skips a host that has only pod networks, because listing kube-proxy's
+    /// ruleset is slow.
+    /// </summary>
+    public static async Task<IEnumerable<HealthCondition>> Monitor(HostView view, bool hasPeers) =>
+        view.Networks.Values.Any(n => n.Spec is { HasNat: true, LinkType.IsPrivate: false })
+            ? await FindForwardDrops(view, hasPeers, ListRuleset, new("/"))
+            : [];
 
     public static Task<string?> ListRuleset() => Task.Run(NftProgram.ListRuleset);
 
-    private static IEnumerable<HealthCondition> Evaluate(
+    private static IEnumerable<HealthCondition> CheckL3S(
         NetworkSpec network,
         LinkName parent,
         FirewallRuleset ruleset
     ) =>
         from subnet in network.Subnets
-        where network.Mode == IpvlanMode.L3S
-        from drop in ruleset.FindDroppingChains(
-            subnet.Prefix,
-            parent,
-            traffic: network.HasNat ? Traffic.Published : Traffic.All
-        )
-        let onlyPublished = network.HasNat && drop.Hook == "input"
-        let advice = FirewallAdvice.Format(
-            ruleset,
-            drop,
-            subnet.Prefix,
-            onlyPublished ? Traffic.Published : Traffic.All
-        )
-        // Accepting a NAT network's whole subnet would also open its unpublished ports.
+        from drop in ruleset.FindDroppingChains(new(subnet.Prefix, Traffic.Routed, parent.Value))
         select CheckResult.Warning(
-            $"the host's firewall ({drop.Chain}) also applies to {(onlyPublished ? "NAT" : "L3S")} network "
-                + $"{network.Name}. It drops connections from other machines to "
-                + $"{(onlyPublished ? "published ports in " : "")}{subnet.Prefix} by default",
-            $"To allow all {(onlyPublished ? "published ports" : "of them")}, {advice}."
+            $"the host's firewall ({drop.Chain}) also applies to L3S network {network.Name}. It drops connections "
+                + $"from other machines to {subnet.Prefix} by default",
+            $"To allow all of them, {FirewallAdvice.AcceptSubnet(ruleset, drop, subnet.Prefix)}."
         );
 
-    /// <summary>Connections between the containers of a NAT network are not translated.</summary>
-    private static IEnumerable<HealthCondition> EvaluatePeers(
-        NetworkSpec network,
-        LinkName parent,
-        FirewallRuleset ruleset
-    ) =>
-        from subnet in network.Subnets
-        where network is { Mode: IpvlanMode.L3S, HasNat: true }
-        from drop in ruleset.FindDroppingChains(subnet.Prefix, parent, traffic: Traffic.BetweenHosts)
-        where drop.Hook == "input"
-        select CheckResult.Warning(
-            $"the host's firewall ({drop.Chain}) drops connections to {subnet.Prefix} from the containers of NAT "
-                + $"network {network.Name} on other hosts",
-            $"To allow them, {FirewallAdvice.Format(ruleset, drop, subnet.Prefix, Traffic.BetweenHosts)}."
-        );
-
-    /// <summary>Checks the forward chains, which translated traffic passes in L3 mode or off the parent.</summary>
-    private static IEnumerable<HealthCondition> EvaluateForwarding(
-        NetworkSpec network,
-        LinkName parent,
-        FirewallRuleset ruleset,
-        MachineFiles machine
-    ) =>
-        from subnet in network.Subnets
-        where network.HasNat
-        let link = GetUplink(machine, subnet)
-        let uplink = link == parent ? NatChecks.FindBypass(machine, parent, subnet.Prefix.Family) ?? link : link
-        where uplink is not null && (network.HasHairpin || uplink != parent)
-        from drop in ruleset.FindDroppingChains(subnet.Prefix, uplink.Value, isForwarded: true, Traffic.Published)
-        select CheckResult.Warning(
-            $"the host's firewall ({drop.Chain}) drops traffic from {uplink} to {subnet.Prefix} in NAT network "
-                + $"{network.Name}. The host must forward it, because "
-                + (network.HasHairpin ? "the network uses L3 mode" : $"the parent is {parent}"),
-            $"To allow it, {FirewallAdvice.Format(ruleset, drop, subnet.Prefix)}."
-        );
-
-    /// <summary>Unlike on a bridge, the containers' own packets pass the output chains.</summary>
-    private static IEnumerable<HealthCondition> EvaluateOutput(
-        NetworkSpec network,
-        LinkName parent,
-        FirewallRuleset ruleset
-    ) =>
-        from subnet in network.Subnets
-        where network.HasFullNat
-        from drop in ruleset.FindDroppingChains(subnet.Prefix, parent, traffic: Traffic.Outbound)
-        select CheckResult.Warning(
-            $"the host's firewall ({drop.Chain}) drops connections from the containers of NAT network {network.Name} "
-                + "by default, including those to each other",
-            $"To allow them, {FirewallAdvice.Format(ruleset, drop, subnet.Prefix, Traffic.Outbound)}."
-        );
-
-    public static LinkName? GetUplink(MachineFiles machine, SubnetSpec subnet) =>
-        NatChecks.GetDefaultLinks(machine, subnet.Prefix.Family) is [var link, ..]
-        && LinkName.TryParse(link, out var name)
-            ? name
-            : null;
-
-    private static FirewallRuleset? TryParse(string json)
+    private static async Task<FirewallRuleset?> Read(Func<Task<string?>> listRuleset)
     {
         try
         {
-            return FirewallRuleset.Parse(json);
+            return await listRuleset() is { } json ? FirewallRuleset.Parse(json, NftProgram.HasIptables) : null;
         }
         catch (JsonException)
         {

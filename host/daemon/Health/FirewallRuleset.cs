@@ -11,29 +11,47 @@ internal readonly record struct FirewallChain(string Family, string Table, strin
 
 /// <summary>A base chain that drops a connection.</summary>
 /// <param name="Visited">The names of the chains that the connection enters, in order.</param>
-/// <param name="IsByPolicy">Whether the connection reaches the end of the chain.</param>
-internal sealed record FirewallDrop(FirewallChain Chain, string Hook, IReadOnlyList<string> Visited, bool IsByPolicy);
+/// <param name="Path">The jumps to the dropping rule, and that rule. Empty if the chain's policy drops.</param>
+internal sealed record FirewallDrop(
+    FirewallChain Chain,
+    string Hook,
+    IReadOnlyList<string> Visited,
+    IReadOnlyList<FirewallRule> Path
+);
 
-/// <summary>The connections to a subnet that a firewall is to accept.</summary>
+/// <param name="Index">The number of rules before this one in its chain.</param>
+internal sealed record FirewallRule(string Chain, int Index);
+
+/// <summary>Packets of a subnet that a firewall is to accept.</summary>
+/// <param name="Output">The output link, or empty if the packets are not forwarded.</param>
+internal sealed record FirewallFlow(Prefix Subnet, Traffic Traffic, string Input, string Output = "");
+
 internal enum Traffic
 {
-    All,
+    /// <summary>Connections from other machines to the containers of an L3S network.</summary>
+    Routed,
+
+    /// <summary>Connections from a NAT network's containers to other machines.</summary>
+    Outbound,
+
+    /// <summary>Replies to <see cref="Outbound"/> connections.</summary>
+    Replies,
 
     /// <summary>Connections to published ports.</summary>
     Published,
 
-    /// <summary>Connections from the subnet's containers on other hosts.</summary>
+    /// <summary>Connections between a NAT network's containers on two hosts.</summary>
     BetweenHosts,
 
-    /// <summary>Connections from the subnet's containers on this host, which pass the output hook.</summary>
-    Outbound,
+    /// <summary>Connections from a NAT network's containers to their host.</summary>
+    ToHost,
 }
 
-/// <summary>Predicts the verdict of an nftables ruleset on a new incoming connection to a subnet.</summary>
+/// <summary>Predicts the verdict of an nftables ruleset on a <see cref="FirewallFlow"/>.</summary>
 /// <remarks>
-/// The connection has an input link and a destination, but no particular source, protocol or port. A rule that tests
-/// anything else is skipped, so the result is the default for connections that no such rule covers. The exception is
-/// a rule that names the subnet and accepts some of its traffic, which shows that the default is intended.
+/// A flow has links and a subnet, but no particular outside address, protocol or port. A rule that tests anything else
+/// is skipped, so the result is the default for connections that no such rule covers. The exception is a rule that
+/// names the subnet or the gateway link and accepts some of its traffic, which shows that the default is intended.
 /// </remarks>
 internal sealed class FirewallRuleset
 {
@@ -53,7 +71,8 @@ internal sealed class FirewallRuleset
     }
 
     /// <summary>Parses the output of <c>nft --json list ruleset</c>.</summary>
-    public static FirewallRuleset Parse(string json)
+    /// <param name="hasIptables">Whether the daemon can add its own rules to iptables' FORWARD chains.</param>
+    public static FirewallRuleset Parse(string json, bool hasIptables = false)
     {
         var (ruleset, dormant) = (new FirewallRuleset(), new HashSet<(string, string)>());
         foreach (var item in Items(Get(JsonElement.Parse(json), "nftables")))
@@ -74,92 +93,55 @@ internal sealed class FirewallRuleset
                 ruleset._rules[chain].Add(Get(body, "expr"));
         }
 
+        if (hasIptables)
+        {
+            ruleset.Open(new("ip", "filter", "FORWARD"));
+            ruleset.Open(new("ip6", "filter", "FORWARD"));
+        }
+
         return ruleset;
     }
 
     /// <summary>Returns the base chains that drop the connection. Each of them must accept it.</summary>
-    /// <param name="isForwarded">Whether the connection arrives on a link other than the network's parent.</param>
-    public IEnumerable<FirewallDrop> FindDroppingChains(
-        Prefix subnet,
-        LinkName link,
-        bool isForwarded = false,
-        Traffic traffic = Traffic.All
-    ) =>
+    public IEnumerable<FirewallDrop> FindDroppingChains(FirewallFlow flow) =>
         from input in _baseChains
         where
-            traffic == Traffic.Outbound ? input.Hook == "output"
-            : isForwarded ? input.Hook == "forward"
-            : input.Hook is "prerouting" or "input"
-        where input.Chain.Family == "inet" || input.Chain.Family == GetProtocol(subnet)
-        let visited = new List<string>()
-        let verdict = RunChain(input.Chain, new(subnet, link.Value, traffic), visited, depth: 0)
+            input.Hook switch
+            {
+                "prerouting" => flow.Traffic is Traffic.Routed or Traffic.Outbound,
+                "input" => flow.Output.Length == 0,
+                "forward" => flow.Output.Length > 0,
+                _ => false,
+            }
+        where input.Chain.Family == "inet" || input.Chain.Family == GetProtocol(flow.Subnet)
+        let connection = new Connection(flow.Subnet, flow.Traffic, flow.Input, flow.Output)
+        let verdict = RunChain(input.Chain, connection)
         where verdict == Verdict.Drop || (verdict == Verdict.Return && input.DropsByPolicy)
-        select new FirewallDrop(input.Chain, input.Hook, visited, verdict == Verdict.Return);
+        select new FirewallDrop(
+            input.Chain,
+            input.Hook,
+            connection.Visited,
+            verdict == Verdict.Drop ? connection.Path : []
+        );
 
     /// <summary>Returns whether only the process that created the chain's table can change it.</summary>
     public bool IsOwned(FirewallChain chain) => _ownedTables.Contains((chain.Family, chain.Table));
 
     public bool HasRules(FirewallChain chain) => _rules.ContainsKey(chain);
 
-    /// <summary>Returns whether a rule of the chain drops packets, or hands them to another chain.</summary>
-    public bool MayDrop(FirewallChain chain) => _rules.GetValueOrDefault(chain, []).Exists(MayDrop);
-
-    /// <summary>Like <see cref="MayDrop(FirewallChain)"/>, for the rules about destinations outside a subnet.</summary>
-    public bool MayDropOutbound(FirewallChain chain, Prefix subnet) =>
-        _rules
-            .GetValueOrDefault(chain, [])
-            .Where(MayDrop)
-            .SelectMany(GetStatements)
-            .Any(s =>
-                s.Kind == "match"
-                && new Connection(subnet, "", Traffic.All) is var connection
-                && connection.IsDestination(Get(s.Body, "left"))
-                && connection.IsAnyOf(Get(s.Body, "left"), GetElements(Get(s.Body, "right"), chain)) != true
-            );
-
-    /// <summary>Returns the chains in which a rule may drop forwarded packets because of their input link.</summary>
-    public IEnumerable<FirewallChain> FindForwardBans(LinkName link)
-    {
-        var chains = _baseChains.Where(c => c.Hook == "forward").Select(c => c.Chain).ToList();
-        for (var i = 0; i < chains.Count; i++)
-        {
-            var (chain, rules) = (chains[i], _rules.GetValueOrDefault(chains[i], []));
-            var jumps = rules.SelectMany(GetStatements).Where(s => s.Kind is "jump" or "goto");
-            chains.AddRange([.. jumps.Select(s => chain with { Name = Text(Get(s.Body, "target")) }).Except(chains)]);
-            if (rules.Where(MayDrop).SelectMany(GetStatements).Any(s => s.Kind == "match" && NamesLink(s.Body, chain)))
-                yield return chain;
-        }
-
-        bool NamesLink(JsonElement match, FirewallChain chain) =>
-            Text(Get(Get(Get(match, "left"), "meta"), "key")) is "iifname" or "iif"
-            && Text(Get(match, "op")) == "=="
-            && GetElements(Get(match, "right"), chain)
-                .Select(Text)
-                .Any(name =>
-                    name == link.Value
-                    || (name.EndsWith('*') && link.Value.StartsWith(name[..^1], StringComparison.Ordinal))
-                );
-    }
-
-    /// <summary>Returns whether a rule jumps to the target before another accepts a subnet's published ports.</summary>
-    public bool JumpsTo(FirewallChain chain, string target, Prefix subnet) =>
-        _rules
-            .GetValueOrDefault(chain, [])
-            .TakeWhile(rule => GetAction(rule, chain, new(subnet, "", Traffic.Published)).Name != "accept")
-            .SelectMany(GetStatements)
-            .Any(s => s.Kind is "jump" or "goto" && Text(Get(s.Body, "target")) == target);
-
     private static bool IsNatTable(string name) => name is NatRules.Table or $"{NatRules.Table}_guard ";
 
-    private static bool MayDrop(JsonElement rule) =>
-        GetStatements(rule)
-            .Any(s =>
-                s.Kind is "drop" or "reject" or "jump" or "goto"
-                || (s.Kind == "xt" && Text(Get(s.Body, "name")) == "REJECT")
-            );
-
-    private static IEnumerable<(string Kind, JsonElement Body)> GetStatements(JsonElement rule) =>
-        Items(rule).Select(Unwrap);
+    /// <summary>ufw's last chain has such a rule after <c>ufw default reject routed</c>.</summary>
+    private static bool RejectsAll(JsonElement rule) =>
+        Items(rule)
+            .Select(Unwrap)
+            .Select(s => s.Kind is "xt" or "jump" ? Text(Get(s.Body, s.Kind == "xt" ? "name" : "target")) : s.Kind)
+            .FirstOrDefault(name => name is not ("counter" or "comment"))
+            is "drop"
+                or "reject"
+                or "REJECT"
+                or "ufw-reject-forward"
+                or "ufw6-reject-forward";
 
     /// <summary>Also matches an unknown value, because nft 1.0.6 prints other text instead of a single flag.</summary>
     private static bool HasOwnerFlag(JsonElement flags) =>
@@ -167,11 +149,22 @@ internal sealed class FirewallRuleset
             ? Items(flags).Exists(f => Text(f) == "owner")
             : flags.ValueKind != JsonValueKind.Undefined && Text(flags) is not ("dormant" or "persist");
 
-    private Verdict RunChain(FirewallChain chain, Connection connection, List<string> visited, int depth)
+    /// <summary>Removes the policy and final rejection, before which the daemon accepts NAT's traffic.</summary>
+    private void Open(FirewallChain chain)
     {
-        visited.Add(chain.Name);
-        foreach (var rule in depth > MaxDepth ? [] : _rules.GetValueOrDefault(chain, []))
+        if (_baseChains.FindIndex(c => c.Chain == chain) is >= 0 and var index)
+            _baseChains[index] = _baseChains[index] with { DropsByPolicy = false };
+        if (_rules.TryGetValue(chain, out var rules))
+            _rules[chain] = [.. rules.TakeWhile(rule => !RejectsAll(rule))];
+    }
+
+    private Verdict RunChain(FirewallChain chain, Connection connection, int depth = 0)
+    {
+        connection.Visited.Add(chain.Name);
+        foreach (var (index, rule) in (depth > MaxDepth ? [] : _rules.GetValueOrDefault(chain, [])).Index())
         {
+            connection.Path.RemoveRange(depth, connection.Path.Count - depth);
+            connection.Path.Add(new(chain.Name, index));
             var (action, argument) = GetAction(rule, chain, connection);
             switch (action)
             {
@@ -182,15 +175,8 @@ internal sealed class FirewallRuleset
                 case "return":
                     return Verdict.Return;
                 case "jump" or "goto":
-                    var verdict = RunChain(
-                        chain with
-                        {
-                            Name = Text(Get(argument, "target")),
-                        },
-                        connection,
-                        visited,
-                        depth + 1
-                    );
+                    var target = chain with { Name = Text(Get(argument, "target")) };
+                    var verdict = RunChain(target, connection, depth + 1);
                     if (verdict != Verdict.Return || action == "goto")
                         return verdict;
                     break;
@@ -203,7 +189,7 @@ internal sealed class FirewallRuleset
     /// <summary>Returns the rule's verdict statement, or an empty name if it has none or does not apply.</summary>
     private (string Name, JsonElement Argument) GetAction(JsonElement rule, FirewallChain chain, Connection connection)
     {
-        var (isCertain, namesSubnet) = (true, false);
+        var (isCertain, isIntended) = (true, false);
         foreach (var (kind, body) in Items(rule).Select(Unwrap))
         {
             switch (kind)
@@ -216,7 +202,7 @@ internal sealed class FirewallRuleset
                     if (isEqual == (op == "!="))
                         return ("", default);
                     isCertain &= isEqual is not null;
-                    namesSubnet |= op == "==" && connection.IsSubnetKey(left);
+                    isIntended |= op == "==" && connection.IsNetworkKey(left);
                     break;
                 case "vmap":
                     var entry = GetElements(Get(body, "data"), chain)
@@ -227,11 +213,15 @@ internal sealed class FirewallRuleset
                     return isCertain && entry is not null ? Unwrap(entry[1]) : ("", default);
                 case "xt" when Text(Get(body, "name")) == "REJECT":
                     return (isCertain ? "reject" : "", default);
-                // nft does not list the state that iptables matches, so the rule may not accept this connection.
-                case "xt" when Text(Get(body, "name")) == "conntrack" && connection.IsFromSubnet:
-                    return ("", default);
+                // nft does not list the state that iptables matches. Such a rule usually accepts replies, or published
+                // ports if it names the subnet.
+                case "xt" when Text(Get(body, "name")) == "conntrack":
+                    if (connection.IsFromSubnet)
+                        return ("", default);
+                    (isCertain, isIntended) = (false, isIntended || connection.Traffic == Traffic.Replies);
+                    break;
                 case "accept":
-                    return (isCertain || namesSubnet ? kind : "", body);
+                    return (isCertain || isIntended ? kind : "", body);
                 case "drop" or "reject" or "queue" or "return" or "jump" or "goto":
                     return (isCertain ? kind : "", body);
                 case "counter" or "log":
@@ -270,13 +260,21 @@ internal sealed class FirewallRuleset
             ? element.EnumerateObject().Select(p => (p.Name, p.Value)).FirstOrDefault(("", default))
             : ("", default);
 
-    private sealed record Connection(Prefix Subnet, string Link, Traffic Traffic)
+    /// <summary>A flow on its way through one base chain.</summary>
+    private sealed record Connection(Prefix Subnet, Traffic Traffic, string Input, string Output)
     {
-        public bool IsDestination(JsonElement key) => IsAddress(key, "daddr");
+        public List<string> Visited { get; } = [];
 
-        public bool IsFromSubnet => Traffic is Traffic.BetweenHosts or Traffic.Outbound;
+        public List<FirewallRule> Path { get; } = [];
 
-        public bool IsSubnetKey(JsonElement key) => IsAddress(key, Traffic == Traffic.Outbound ? "saddr" : "daddr");
+        public bool IsFromSubnet => Traffic is Traffic.BetweenHosts or Traffic.Outbound or Traffic.ToHost;
+
+        private bool IsToSubnet => Traffic is not (Traffic.Outbound or Traffic.ToHost);
+
+        /// <summary>Returns whether the key's value is the subnet or its gateway link.</summary>
+        public bool IsNetworkKey(JsonElement key) =>
+            IsAddress(key, IsToSubnet ? "daddr" : "saddr")
+            || GetLink(key)?.StartsWith(PrivateLink.GatewayPrefix, StringComparison.Ordinal) == true;
 
         /// <summary>Returns whether the key has one of the values, or null if that depends on the connection.</summary>
         public bool? IsAnyOf(JsonElement key, IEnumerable<JsonElement> elements)
@@ -285,13 +283,13 @@ internal sealed class FirewallRuleset
             var (kind, body) = Unwrap(key);
             return (kind, Text(Get(body, "key"))) switch
             {
-                ("meta", "iif" or "iifname") when Traffic != Traffic.Outbound => values.Select(Text).Any(IsLink),
+                _ when GetLink(key) is { } link => values.Any(v => IsLink(link, Text(v))),
                 ("meta", "nfproto") => values.Any(v => Text(v) == (Subnet.Family == IpFamily.V4 ? "ipv4" : "ipv6")),
-                ("ct", "state") => values.Any(v => Text(v) == "new"),
-                ("ct", "status") when Traffic != Traffic.All && values.Any(v => Text(v) == "dnat") => Traffic
+                ("ct", "state") => values.Any(v => Text(v) == (Traffic == Traffic.Replies ? "established" : "new")),
+                ("ct", "status") when Traffic != Traffic.Routed && values.Any(v => Text(v) == "dnat") => Traffic
                     == Traffic.Published,
-                _ when IsSubnetKey(key) => IsWithin([.. values.SelectMany(v => ParseRange(v))]),
-                _ when IsAddress(key, "saddr") => IsSource([.. values.SelectMany(v => ParseRange(v))]),
+                _ when IsAddress(key, "daddr") => IsAmong([.. values.SelectMany(v => ParseRange(v))], IsToSubnet),
+                _ when IsAddress(key, "saddr") => IsAmong([.. values.SelectMany(v => ParseRange(v))], IsFromSubnet),
                 _ => null,
             };
         }
@@ -301,17 +299,22 @@ internal sealed class FirewallRuleset
             && Text(Get(payload, "field")) == field
             && Text(Get(payload, "protocol")) == GetProtocol(Subnet);
 
-        private bool? IsSource(List<(Ip First, Ip Last)> ranges) =>
-            Traffic switch
+        private string? GetLink(JsonElement key) =>
+            Text(Get(Get(key, "meta"), "key")) switch
             {
-                Traffic.BetweenHosts => IsWithin(ranges),
-                Traffic.Published when ranges.TrueForAll(r => Subnet.Contains(r.First) && Subnet.Contains(r.Last)) =>
-                    false,
+                "iif" or "iifname" => Input,
+                "oif" or "oifname" => Output,
                 _ => null,
             };
 
-        private bool IsLink(string pattern) =>
-            pattern.EndsWith('*') ? Link.StartsWith(pattern[..^1], StringComparison.Ordinal) : Link == pattern;
+        private bool? IsAmong(List<(Ip First, Ip Last)> ranges, bool isInSubnet) =>
+            isInSubnet ? IsWithin(ranges)
+            : Traffic != Traffic.Routed && ranges.TrueForAll(r => Subnet.Contains(r.First) && Subnet.Contains(r.Last))
+                ? false
+            : null;
+
+        private static bool IsLink(string link, string pattern) =>
+            pattern.EndsWith('*') ? link.StartsWith(pattern[..^1], StringComparison.Ordinal) : link == pattern;
 
         private bool? IsWithin(List<(Ip First, Ip Last)> ranges) =>
             ranges.Exists(r => r.First <= Subnet.First && r.Last >= Subnet.Last) ? true

@@ -2,7 +2,6 @@ using IpvlanActors.Daemon.Features;
 using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using IpvlanActors.Daemon.Runtimes.Podman;
-using IpvlanActors.Domain.Nat;
 using static IpvlanActors.Daemon.Health.Runs;
 
 namespace IpvlanActors.Daemon.Health;
@@ -55,9 +54,13 @@ internal static class HealthChecks
         .. OfFeatures(c => c is { Group: not Machine, After: null }),
         new("return-route", InDoctor, async c => await ReturnRouteChecks.Run(c.Daemon.Node.Context, c.Files)),
         new("gateway", InDoctor, c => KernelChecks.CheckGateways(c.View)),
-        new("source-check", InDoctor, async c => await SourceAddressChecks.Run(c.Daemon.Node.Context)),
         new(Firewall, InDoctor, CheckFirewall),
-        new(Firewall, None, CheckForwardedNat, Firewall),
+        new(Firewall, None, c => FirewallChecks.Monitor(c.View, HasPeers(c)), Firewall),
+        // nft 1.0.6 can print invalid JSON for the table of a probe through NAT, so these follow the listings.
+        new("source-check", InDoctor, async c => await SourceAddressChecks.Run(c.Daemon.Node.Context))
+        {
+            After = Firewall,
+        },
         .. OfFeatures(c => c.After is not null),
         new("container-rules", InDoctor, async c => await ContainerRuleChecks.Run(c.View)),
         new("conntrack", InDoctor, async c => await TrackingChecks.Run(c.View)),
@@ -112,13 +115,7 @@ internal static class HealthChecks
     }
 
     private static async Task<IEnumerable<HealthCondition>> CheckFirewall(CheckContext c) =>
-        await FirewallChecks.Run(
-            c.View,
-            FirewallChecks.ListRuleset,
-            kernel: DesiredNat.GetParents(c.View).IsEmpty ? null : KernelChecks.Observe(),
-            hasPeers: c.Models.Catalogue.Current.Hosts.Count > 1
-        );
+        await FirewallChecks.Run(c.View, FirewallChecks.ListRuleset, c.Files, c.Kernel, HasPeers(c));
 
-    private static async Task<IEnumerable<HealthCondition>> CheckForwardedNat(CheckContext c) =>
-        await FirewallChecks.RunForForwardedNat(c.View, FirewallChecks.ListRuleset, c.Files);
+    private static bool HasPeers(CheckContext c) => c.Models.Catalogue.Current.Hosts.Count > 1;
 }

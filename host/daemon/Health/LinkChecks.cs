@@ -27,7 +27,7 @@ internal static class LinkChecks
     )
     {
         var obstacles = view
-            .Networks.Values.Where(n => n.Parent is { Made: not ParentKind.Container })
+            .Networks.Values.Where(n => n is { Parent.Made: not ParentKind.Container, Spec.HasNat: false })
             .DistinctBy(n => n.Parent!.Name)
             .GroupBy(n => n.Spec!.LinkType.Kind)
             .SelectMany(g => findObstacles?.Invoke([.. g.Select(n => n.Parent!.Name)], g.First().Spec!.LinkType) ?? []);
@@ -51,17 +51,19 @@ internal static class LinkChecks
             var findings = kernel.Link(parent.Key) is { } link
                 ?
                 [
-                    .. CheckUsable(
-                        ParentObstacle.Find(link, kernel, networks[0].Spec!.LinkType)
-                            ?? obstacles?.GetValueOrDefault(link.Name),
-                        networks
+                    .. CheckState(link, networks),
+                    .. CheckSlaves(link, [.. networks.Where(n => !n.Spec!.HasNat)], kernel, machine, obstacles),
+                    .. MachineChecks.CheckIpv6(
+                        machine,
+                        link.Name,
+                        networks.Exists(n => n.Spec!.GetSubnets(IpFamily.V6).Any())
                     ),
-                    .. CheckParent(link, networks, kernel, machine),
                     .. CheckOverlaps(link, networks, kernel),
                 ]
                 : new List<HealthCondition>
                 {
-                    CheckResult.Error(
+                    ReportOutage(
+                        networks,
                         $"parent {parent.Key} of {FormatNames(networks)} does not exist",
                         "Create the link or reconnect the device. Routes and endpoints are restored automatically."
                     ),
@@ -87,39 +89,48 @@ internal static class LinkChecks
         return Check(networks.Select(n => n.Value), report.Observed, machine);
     }
 
-    private static IEnumerable<HealthCondition> CheckUsable(
-        ParentObstacle? obstacle,
-        IReadOnlyList<HostNetworkState> networks
-    ) =>
-        obstacle is null
-            ? []
-            :
-            [
-                CheckResult.Error(
-                    $"parent {obstacle.Parent} of {FormatNames(networks)} {obstacle.Cause}",
-                    obstacle.Fix
-                ),
-            ];
+    /// <summary>A NAT network still works within its host, because its containers are not on the parent.</summary>
+    private static HealthCondition ReportOutage(IReadOnlyList<HostNetworkState> networks, string text, string advice) =>
+        networks.All(n => n.Spec!.HasNat) ? CheckResult.Warning(text, advice) : CheckResult.Error(text, advice);
 
-    private static IEnumerable<HealthCondition> CheckParent(
-        ObservedLink link,
-        IReadOnlyList<HostNetworkState> networks,
-        ObservedKernel kernel,
-        MachineFiles machine
-    )
+    private static IEnumerable<HealthCondition> CheckState(ObservedLink link, IReadOnlyList<HostNetworkState> networks)
     {
         if (!link.Up)
         {
-            yield return CheckResult.Error(
+            yield return ReportOutage(
+                networks,
                 $"parent {link.Name} of {FormatNames(networks)} is down: the kernel has removed its routes",
                 $"Run 'ip link set {link.Name} up'. The routes are restored automatically."
             );
         }
         else if (!link.Running)
         {
-            yield return CheckResult.Error(
+            yield return ReportOutage(
+                networks,
                 $"parent {link.Name} of {FormatNames(networks)} has no carrier",
                 "Check the cable and the switch port or peer device."
+            );
+        }
+    }
+
+    /// <param name="networks">The networks whose containers have their links on this parent.</param>
+    private static IEnumerable<HealthCondition> CheckSlaves(
+        ObservedLink link,
+        IReadOnlyList<HostNetworkState> networks,
+        ObservedKernel kernel,
+        MachineFiles machine,
+        IReadOnlyDictionary<LinkName, ParentObstacle>? obstacles
+    )
+    {
+        if (networks.Count == 0)
+            yield break;
+        var obstacle = ParentObstacle.Find(link, kernel, networks[0].Spec!.LinkType)
+            ?? obstacles?.GetValueOrDefault(link.Name);
+        if (obstacle is not null)
+        {
+            yield return CheckResult.Error(
+                $"parent {obstacle.Parent} of {FormatNames(networks)} {obstacle.Cause}",
+                obstacle.Fix
             );
         }
 
@@ -161,17 +172,6 @@ internal static class LinkChecks
         {
             yield return finding;
         }
-
-        foreach (
-            var finding in MachineChecks.CheckIpv6(
-                machine,
-                link.Name,
-                networks.Any(n => n.Spec!.Subnets.Any(s => s.Prefix.Family == IpFamily.V6))
-            )
-        )
-        {
-            yield return finding;
-        }
     }
 
     /// <summary>
@@ -186,7 +186,6 @@ internal static class LinkChecks
     )
     {
         const string Zero = "00000000";
-        routed = [.. routed.Where(n => !n.Spec!.HasNat)]; // Translated traffic may use any link.
         var defaultLinks = machine
             .ReadLines("/proc/net/route")
             .Select(l => l.Split('\t'))

@@ -2,8 +2,7 @@ namespace IpvlanActors.Daemon.Health;
 
 /// <summary>
 /// Finds networks whose option <c>mtu</c> is below that of a sender. ipvlan drops a packet that exceeds the receiver's
-/// MTU without an error, if it comes from the same host or through its NAT. TCP is not affected, so only doctor reports
-/// this.
+/// MTU without an error, if it comes from the same host. TCP is not affected, so only doctor reports this.
 /// </summary>
 internal static class NeighbourMtuChecks
 {
@@ -12,7 +11,7 @@ internal static class NeighbourMtuChecks
         foreach (var network in view.Networks.Values.Where(n => !n.Holders.IsEmpty))
         {
             if (
-                network is not { Spec: { IsRouted: true, Settings.Mtu: { } mtu } spec, Parent: { } link }
+                network is not { Spec: { IsRouted: true, HasNat: false, Settings.Mtu: { } mtu } spec, Parent: { } link }
                 || kernel.Link(link.Name) is not { } parent
             )
             {
@@ -20,16 +19,8 @@ internal static class NeighbourMtuChecks
             }
 
             var loss = $"network {spec.Name} has MTU {mtu}, so the kernel drops larger datagrams that it receives";
-            if (spec.HasNat && parent.Mtu > mtu)
-            {
-                yield return CheckResult.Warning(
-                    $"{loss} through NAT from {parent.Name}, which has MTU {parent.Mtu}",
-                    $"If its containers receive large UDP datagrams, run 'ipvlanctl network update -o mtu={parent.Mtu} "
-                        + $"{spec.Name}'."
-                );
-            }
-
-            foreach (var other in view.GetNetworksOnParent(network).Where(n => !n.Holders.IsEmpty).Select(n => n.Spec!))
+            var others = view.GetNetworksOnParent(network).Where(n => !n.Holders.IsEmpty).Select(n => n.Spec!);
+            foreach (var other in others.Where(other => !other.HasNat))
             {
                 if ((other.Settings.Mtu ?? other.GetDefaultMtu(parent.Mtu)) is var otherMtu && otherMtu > mtu)
                 {

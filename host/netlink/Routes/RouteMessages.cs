@@ -94,7 +94,15 @@ internal static class RouteMessages
     /// <summary>Requests the routing table entry that the kernel selects for an address.</summary>
     /// <param name="index">The required output link, or 0 for any.</param>
     /// <param name="source">The source address, or null for any.</param>
-    public static void Get(ref NetlinkWriter writer, uint sequence, Ip address, int index, Ip? source = null)
+    /// <param name="input">The link from which the packet is forwarded, or 0 for the host's own packet.</param>
+    public static void Get(
+        ref NetlinkWriter writer,
+        uint sequence,
+        Ip address,
+        int index,
+        Ip? source = null,
+        int input = 0
+    )
     {
         writer.Begin(Rtnetlink.RTM_GETROUTE, 0, sequence);
         writer.Header(
@@ -109,6 +117,8 @@ internal static class RouteMessages
         writer.Address(Rtnetlink.RTA_DST, address);
         if (source is { } from)
             writer.Address(Rtnetlink.RTA_SRC, from);
+        if (input != 0)
+            writer.U32(Rtnetlink.RTA_IIF, (uint)input);
         if (index != 0)
             writer.U32(Rtnetlink.RTA_OIF, (uint)index);
         writer.End();

@@ -5,29 +5,54 @@ using static IpvlanActors.Netlink.Uapi.NfTables;
 
 namespace IpvlanActors.Netlink.Tracing;
 
-/// <summary>Finds the host's nftables chain that drops a TCP probe, as <c>nft monitor trace</c> does.</summary>
+/// <summary>Finds the host's nftables chain that drops a probe, as <c>nft monitor trace</c> does.</summary>
 internal sealed class DropTracer : IDisposable
 {
     private const int FirstPriority = -500;
 
     private readonly NetlinkSocket _events;
     private readonly GuardTable _table;
+    private readonly string _name = $"ipvland_probe{Random.Shared.Next():x8}";
 
-    /// <param name="port">The client's port, by which both directions are recognized.</param>
-    public DropTracer(NetlinkConnection connection, ushort port)
+    /// <summary>The IDs of the packets that this tracer's rules matched. The rest are other tracers'.</summary>
+    private readonly HashSet<uint> _packets = [];
+
+    private DropTracer(NetlinkConnection connection, NftRule[] rules)
     {
         _events = connection.RunInHost(NetlinkSocket.OpenNetfilter);
         _events.JoinGroup(Netfilter.NFNLGRP_NFTRACE);
-        var (rule, table, tcp) = (new RuleBuilder(), new NftTable(), new PortRange(PortRange.Tcp, port, port));
-        NftRule[] rules =
-        [
-            rule.Service(tcp, RuleBuilder.SourcePort).Trace(),
-            rule.Service(tcp, RuleBuilder.DestinationPort).Trace(),
-        ];
+        var table = new NftTable();
         table.Chains["prerouting"] = new(rules, new(NF_INET_PRE_ROUTING, FirstPriority));
         table.Chains["output"] = new(rules, new(NF_INET_LOCAL_OUT, FirstPriority));
-        _table = new(connection, $"ipvland_probe{port}");
+        _table = new(connection, _name);
         _table.Replace(table);
+    }
+
+    /// <param name="port">The client's TCP port, by which both directions are recognized.</param>
+    public static DropTracer ForConnection(NetlinkConnection connection, ushort port)
+    {
+        var (rule, tcp) = (new RuleBuilder(), new PortRange(PortRange.Tcp, port, port));
+        return new(
+            connection,
+            [rule.Service(tcp, RuleBuilder.SourcePort).Trace(), rule.Service(tcp, RuleBuilder.DestinationPort).Trace()]
+        );
+    }
+
+    /// <summary>Follows the echo packets of a trace, and its TCP probe between the two addresses.</summary>
+    public static DropTracer ForTrace(NetlinkConnection connection, Ip first, Ip second, ushort echoId)
+    {
+        var rule = new RuleBuilder();
+        var echo = rule.Meta(NFT_META_L4PROTO, first.IsV4 ? PortRange.Icmp : PortRange.Icmp6)
+            .Payload(NFT_PAYLOAD_TRANSPORT_HEADER, 4, (byte)(echoId >> 8), (byte)echoId)
+            .Trace();
+        return new(connection, [echo, TraceTcp(first, second), TraceTcp(second, first)]);
+
+        NftRule TraceTcp(Ip source, Ip destination) =>
+            rule.Address(Prefix.Single(source), isSource: true)
+                .Address(Prefix.Single(destination), isSource: false)
+                .Meta(NFT_META_L4PROTO, PortRange.Tcp)
+                .Dscp(source.Family, TcpProbe.Dscp)
+                .Trace();
     }
 
     /// <summary>Returns the first rule or policy that has dropped a traced packet, or null.</summary>
@@ -52,7 +77,7 @@ internal sealed class DropTracer : IDisposable
         _events.Dispose();
     }
 
-    private static string? Describe(NetlinkMessage message)
+    private string? Describe(NetlinkMessage message)
     {
         if (!message.TryReadHeader(out nfgenmsg header, out var all))
             return null;
@@ -64,12 +89,17 @@ internal sealed class DropTracer : IDisposable
             _ => "netdev",
         };
         var (table, name) = (NftReader.Find(all, NFTA_TRACE_TABLE).Text, NftReader.Find(all, NFTA_TRACE_CHAIN).Text);
+        if (NftReader.Find(all, NFTA_TRACE_ID).Value is not { Length: 4 } id)
+            return null;
+        var handle = NftReader.Find(all, NFTA_TRACE_RULE_HANDLE).Value;
+        if (handle.Length == 8 && table.StartsWith(_name, StringComparison.Ordinal))
+            _packets.Add(BitConverter.ToUInt32(id));
+        if (!_packets.Contains(BitConverter.ToUInt32(id)))
+            return null;
         var verdict = NftReader.Find(NftReader.Find(all, NFTA_TRACE_VERDICT).Nested, NFTA_VERDICT_CODE);
         if (NftReader.Find(all, NFTA_TRACE_POLICY).Value is [0, 0, 0, (byte)NF_DROP])
             return $"the policy of chain {family} {table} {name}";
-        return
-            verdict.Value is [_, _, _, (byte)NF_DROP]
-            && NftReader.Find(all, NFTA_TRACE_RULE_HANDLE).Value is { Length: 8 } handle
+        return verdict.Value is [_, _, _, (byte)NF_DROP] && handle.Length == 8
             ? $"the rule with handle {BinaryPrimitives.ReadUInt64BigEndian(handle)} in chain {family} {table} {name}"
             : null;
     }

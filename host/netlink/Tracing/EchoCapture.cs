@@ -4,25 +4,32 @@ using IpvlanActors.Netlink.Occupancy;
 namespace IpvlanActors.Netlink.Tracing;
 
 /// <summary>
-/// Captures the headers of one probe's echo packets on all links of a namespace. A packet socket sees incoming packets
+/// Captures the headers of one probe's echo packets on the links of a namespace. A packet socket sees incoming packets
 /// before any filter and outgoing packets after all filters, which separates a host's firewall from the network.
 /// </summary>
-internal sealed class EchoCapture(PacketSocket socket, bool isV6) : IProbeCapture
+internal sealed class EchoCapture(PacketSocket socket, bool isV6, DropTracer? tracer) : IProbeCapture
 {
     /// <summary>SKF_AD_OFF + SKF_AD_PROTOCOL in linux/filter.h.</summary>
     private const uint EtherTypeOffset = 0xFFFF_F000;
+
+    /// <summary>SKF_AD_OFF + SKF_AD_IFINDEX. A load of any size returns the whole index.</summary>
+    private const uint LinkOffset = 0xFFFF_F008;
     private const int SnapLength = 48;
 
     /// <summary>Ends a read even if matching packets keep arriving.</summary>
     private const int MaxPackets = 1000;
 
     /// <summary>Starts a capture in the calling thread's namespace, or returns null if that is not permitted.</summary>
-    public static EchoCapture? TryStart(IpFamily family, ushort echoId)
+    /// <param name="ignoredLinks">The indexes of the links that do not lead to other machines.</param>
+    /// <param name="tracer">The tracer of the same probe, which this method takes over, or null.</param>
+    public static EchoCapture? TryStart(IpFamily family, ushort echoId, int[] ignoredLinks, DropTracer? tracer)
     {
         // Accepts only ICMP packets of the capture's family that carry the echo identifier.
         var isV6 = family == IpFamily.V6;
         sock_filter[] filter =
         [
+            Bpf.LoadHalfWord(LinkOffset),
+            .. ignoredLinks.SelectMany(index => new[] { Bpf.SkipUnless((uint)index, 1), Bpf.Return(0) }),
             Bpf.LoadHalfWord(EtherTypeOffset),
             Bpf.SkipUnless(isV6 ? Packets.ETH_P_IPV6 : Packets.ETH_P_IP, 5),
             Bpf.LoadByte(isV6 ? 6u : 9u), // next header, protocol
@@ -34,10 +41,12 @@ internal sealed class EchoCapture(PacketSocket socket, bool isV6) : IProbeCaptur
         ];
         try
         {
-            return new(PacketSocket.OpenFiltered(0, TrafficControl.ETH_P_ALL, filter, hasLinkHeader: false), isV6);
+            var socket = PacketSocket.OpenFiltered(0, TrafficControl.ETH_P_ALL, filter, hasLinkHeader: false);
+            return new(socket, isV6, tracer);
         }
         catch (NetlinkException)
         {
+            tracer?.Dispose();
             return null;
         }
     }
@@ -58,7 +67,13 @@ internal sealed class EchoCapture(PacketSocket socket, bool isV6) : IProbeCaptur
         return seen;
     }
 
-    public void Dispose() => socket.Dispose();
+    public string FindDrop() => tracer?.FindDrop() ?? "";
+
+    public void Dispose()
+    {
+        tracer?.Dispose();
+        socket.Dispose();
+    }
 
     /// <summary>Returns the offset of the ICMP header. Probes have no IP options or extension headers.</summary>
     private static int GetIcmpOffset(bool isV6) => isV6 ? 40 : 20;

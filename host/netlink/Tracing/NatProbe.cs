@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Tracing;
 
 namespace IpvlanActors.Netlink.Tracing;
@@ -32,20 +31,11 @@ public static class NatProbe
         return Trace(connection, port => TcpProbe.Connect(socket, endpoint.Address, server.ToEndPoint(), port));
     }
 
-    /// <summary>Connects to a published port.</summary>
-    /// <param name="client">The machine to stand in for, which requires a hairpin, or null for the host itself.</param>
-    /// <returns>Null if the parent or its NAT link is missing.</returns>
-    public static NatProbeResult? ConnectIn(LinkName parent, SocketEnd server, Ip? client)
+    /// <summary>Connects from the host to a published port.</summary>
+    public static NatProbeResult ConnectIn(SocketEnd server)
     {
         using var connection = new NetlinkConnection();
-        var natLink = connection.IndexOf(CreateNatLink.GetName(parent));
-        if (natLink == 0 || KernelTables.FindLink(connection.Host, parent)?.Link is not { } link)
-            return null;
-        return Trace(connection, port =>
-            client is { } other
-                ? InjectedClient.Connect(link, natLink, new(other, port), server)
-                : ConnectFromHost(server, port)
-        );
+        return Trace(connection, port => ConnectFromHost(server, port));
     }
 
     private static PortState ConnectFromHost(SocketEnd server, ushort port)
@@ -57,7 +47,7 @@ public static class NatProbe
     private static NatProbeResult Trace(NetlinkConnection connection, Func<ushort, PortState> connect)
     {
         var port = (ushort)Random.Shared.Next(20_000, 30_000); // below the ports that the kernel and runtimes choose
-        using var tracer = new DropTracer(connection, port);
+        using var tracer = DropTracer.ForConnection(connection, port);
         var state = connect(port);
         var drop = state == PortState.Open ? null : tracer.FindDrop();
         return new(state != PortState.NoResponse && drop is null, state == PortState.Refused, drop);

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Encryption;
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Netlink.Encryption;
@@ -70,7 +69,18 @@ public sealed class PathInspector : IPathInspector
 
     public bool PingFromHost(InspectedEndpoint endpoint) => Wait(Pinger.IsReachable(endpoint.Peer, endpoint.Parent));
 
-    public IProbeCapture? StartCapture(IpFamily family, ushort echoId) => EchoCapture.TryStart(family, echoId);
+    public IProbeCapture? StartCapture(InspectedEndpoint endpoint, ushort echoId)
+    {
+        if (endpoint.PrivateLinks.IsEmpty)
+            return EchoCapture.TryStart(endpoint.Address.Family, echoId, [], tracer: null);
+        using var connection = new NetlinkConnection();
+        return EchoCapture.TryStart(
+            endpoint.Address.Family,
+            echoId,
+            [.. endpoint.PrivateLinks.Select(link => connection.IndexOf(link))],
+            DropTracer.ForTrace(connection, endpoint.Address, endpoint.Peer, echoId)
+        );
+    }
 
     /// <summary>Lists the netfilter chains in use in the container of the link with this alias.</summary>
     /// <param name="isOutput">Whether to list the output filters instead of the prerouting and input chains.</param>
@@ -129,7 +139,8 @@ public sealed class PathInspector : IPathInspector
     private static EndState InspectHost(NetlinkConnection connection, InspectedEndpoint endpoint, EndState state)
     {
         var routes = new SelectedRoutes(connection.Host);
-        if (routes.Links.FirstOrDefault(l => l.Name == endpoint.Parent) is not { } parent)
+        var parent = routes.Links.FirstOrDefault(l => l.Name == endpoint.Parent);
+        if (parent is null && !state.HasGateway)
             return state;
         var addresses = KernelTables.Addresses(connection.Host);
         state = state with
@@ -137,7 +148,7 @@ public sealed class PathInspector : IPathInspector
             Parent = ToLinkInfo(parent),
             HostAddress = addresses
                 .Find(a =>
-                    a.LinkIndex == parent.Index
+                    a.LinkIndex == parent?.Index
                     && a.Address.Address.Family == endpoint.Address.Family
                     && !a.Address.Address.IsLinkLocal
                 )
@@ -157,16 +168,13 @@ public sealed class PathInspector : IPathInspector
             : null;
 
         // ipvlan looks up routes with the parent as the output link. IPv6 treats that link as a preference when there
-        // is a source address. An IPv4 query cannot name a source that is not the host's.
-        var source = endpoint.Address.IsV6 ? endpoint.Address : (Ip?)null;
-
-        // NAT and the hairpin repeat the lookup without an output link.
-        var natLink = CreateNatLink.GetName(parent.Name);
-        var hasHairpin = routes.Links.Any(l => l.Name == natLink && l.Flag == IpvlanFlag.Vepa);
-        var link = state.IsTranslated || hasHairpin ? 0 : parent.Index;
+        // is a source address. An IPv4 query can name a source that is not the host's only for a forwarded packet.
+        var gateway = routes.Links.FirstOrDefault(l => l.Name.Value == state.GatewayLink)?.Index ?? 0;
+        var source = endpoint.Address.IsV6 || gateway != 0 ? endpoint.Address : (Ip?)null;
+        var link = state.HasGateway ? 0 : parent!.Index;
         return state with
         {
-            HostRoute = routes.Find(endpoint.Peer, source, link, tunnels),
+            HostRoute = routes.Find(endpoint.Peer, source, link, tunnels, gateway),
             Encryption = InspectEncryption(new EncryptionOps(connection).Read([.. routes.Links]), endpoint),
         };
     }

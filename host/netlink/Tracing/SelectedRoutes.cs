@@ -18,10 +18,11 @@ internal sealed class SelectedRoutes(NetlinkSocket socket)
     /// <summary>Returns the route to the destination, or null if no route matches.</summary>
     /// <param name="link">The index of the required output link, or 0 for any.</param>
     /// <param name="tunnels">The namespace's tunnels, or null if it has none.</param>
-    public RouteInfo? Find(Ip destination, Ip? source, int link, HostTunnels? tunnels = null)
+    /// <param name="input">The index of the link from which the packet is forwarded, or 0.</param>
+    public RouteInfo? Find(Ip destination, Ip? source, int link, HostTunnels? tunnels = null, int input = 0)
     {
         var failure = socket.Query<RouteReply>(
-            (ref writer, sequence) => RouteMessages.Get(ref writer, sequence, destination, link, source),
+            (ref writer, sequence) => RouteMessages.Get(ref writer, sequence, destination, link, source, input),
             RouteMessages.TryParse,
             out var selected
         );

@@ -104,5 +104,6 @@ internal static class NfFilters
     public const ushort NFTA_TRACE_CHAIN = 2;
     public const ushort NFTA_TRACE_RULE_HANDLE = 3;
     public const ushort NFTA_TRACE_VERDICT = 5;
+    public const ushort NFTA_TRACE_ID = 6;
     public const ushort NFTA_TRACE_POLICY = 16;
 }

@@ -52,6 +52,7 @@ public sealed partial class FirewallAdviceTests(NatHostFixture fixture) : IClass
     }
 
     [NatFact]
+    [Trait("run", "full")]
     public async Task Advice_for_a_table_that_another_process_owns_has_no_nft_command()
     {
         var owner = Start("nft", "-i");
@@ -68,30 +69,16 @@ public sealed partial class FirewallAdviceTests(NatHostFixture fixture) : IClass
 
     [FirewallFact("ufw")]
     [Trait("run", "full")]
-    public async Task Advice_for_ufw_opens_routed_subnets_and_published_ports()
+    public async Task Advice_for_ufw_opens_routed_subnets_and_published_ports_need_none()
     {
-        await PublishPort();
         await OnHost($"cp -a /etc/ufw/. {_folder}");
         var prelude = $"mount --bind {_folder} /etc/ufw";
         await OnHost($"{prelude}; ufw --force reset; ufw --force enable");
+        await OnHost("iptables -S FORWARD | grep -x -e '-P FORWARD DROP'");
+        await PublishPort();
         Assert.Equal(nameof(SocketError.TimedOut), await Query(RoutedServers[0]));
 
-        await Follow(prelude, warnings: 4);
-    }
-
-    [FirewallFact("ufw")]
-    [Trait("run", "full")]
-    public async Task Advice_for_ufw_is_not_needed_for_ports_of_full_NAT()
-    {
-        await LabHost.Clear(Host); // The parent needs another mode.
-        await OnHost(
-            $"cp -a /etc/ufw/. {_folder}; mount --bind {_folder} /etc/ufw; ufw --force reset; ufw --force enable"
-        );
-        await Host.CreateNetwork("--subnet 10.8.0.0/24 -o parent=eth0 -o nat=full translated");
-        await Serve("translated --publish 8080:80");
-
-        await OnHost("iptables -S FORWARD | grep -x -e '-P FORWARD DROP'");
-        Assert.Equal("192.168.1.1", await Query(PublishedServers[0]));
+        await Follow(prelude, warnings: 2);
     }
 
     [FirewallFact("firewalld")]

@@ -68,6 +68,10 @@ public class ClusterSerializerTests() : ActorTestBase(ClusterSerializer.Config)
         AssertRoundTrips(new TraceStateReply(new() { IsContainerTableFull = true, IsHostTableFull = true }));
 
     [Fact]
+    public void Trace_reply_carries_the_gateway_link_and_the_dropping_rule() =>
+        AssertRoundTrips(new TraceStateReply(new() { GatewayLink = "ipvnat-1", DroppedBy = "a rule" }));
+
+    [Fact]
     public void History_replies_carry_restores_and_the_end_of_a_voter_s_copy()
     {
         var time = DateTimeOffset.FromUnixTimeSeconds(7);

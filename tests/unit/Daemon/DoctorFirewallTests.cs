@@ -20,6 +20,9 @@ public sealed class DoctorFirewallTests : DoctorTestBase
     private const string NotTo = "{'match':{'op':'!=','left':{'payload':{'protocol':'ip','field':'daddr'}},'right':";
     private const string Subnet = "{'prefix':{'addr':'10.1.0.0','len':16}}}},";
     private const string From = "{'match':{'op':'==','left':{'meta':{'key':'iifname'}},'right':";
+    private const string Out = "{'match':{'op':'==','left':{'meta':{'key':'oifname'}},'right':";
+    private const string Gateways = "'ipvnat-*'}},";
+    private const string Conntrack = "{'xt':{'type':'match','name':'conntrack'}},";
     private const string Status = "{'match':{'op':'in','left':{'ct':{'key':'status'}},'right':";
     private const string State = "{'match':{'op':'in','left':{'ct':{'key':'state'}},'right':";
 
@@ -30,7 +33,7 @@ public sealed class DoctorFirewallTests : DoctorTestBase
     [InlineData(State + "['established','related']}}," + Accept, true)]
     [InlineData(State + "'new'}}," + Accept, false)]
     [InlineData(Status + "'dnat'}}," + Accept, true)]
-    [InlineData("{'xt':{'type':'match','name':'conntrack'}}," + Accept, true)]
+    [InlineData(Conntrack + Accept, true)]
     [InlineData(From + "'lo'}}," + Accept, true)]
     [InlineData(From + "'eth*'}}," + Accept, false)]
     [InlineData(From + "{'set':['eth0','eth1']}}}," + Accept, false)]
@@ -94,75 +97,74 @@ public sealed class DoctorFirewallTests : DoctorTestBase
         AssertFinding(await Check(Ruleset("accept")), "ok", "no nftables chain drops");
     }
 
-    [Fact]
-    public async Task Advice_for_a_NAT_network_opens_only_published_ports()
+    [Theory]
+    [InlineData("", "", "outbound connections, replies to outbound connections, connections between hosts")]
+    [InlineData(From + Gateways + Accept, "", "replies to outbound connections, connections between hosts")]
+    [InlineData(From + Gateways + Accept, State + "'established'}}," + Accept, "connections between hosts")]
+    [InlineData(Source + Subnet + Accept, Conntrack + Accept, null)]
+    [InlineData(Out + Gateways + Conntrack + Accept, "", "outbound connections, connections between hosts")]
+    [InlineData(From + Gateways + Accept, Out + Gateways + Accept, null)]
+    [InlineData(From + Gateways + Ssh + Accept, Out + Gateways + Accept, null)]
+    public async Task Forward_chain_must_accept_each_kind_of_NAT_traffic(string first, string second, string? dropped)
     {
-        Assert.Collection(
-            await Check(Ruleset("drop"), Nat),
-            f => AssertFinding([f], "warning", "input ip daddr 10.1.0.0/16 ct status dnat accept'"),
-            f => AssertFinding([f], "warning", "input ip6 daddr 2001:db8::/64 ct status dnat accept'")
-        );
+        var ruleset = Forward(Ruleset("drop", ("input", first), ("input", second)), "ip");
 
-        var iptables = Ruleset("drop")
-            .Replace("'inet'", "'ip'", StringComparison.Ordinal)
-            .Replace("'name':'input'", "'name':'INPUT'", StringComparison.Ordinal);
-        const string Rule = "-I INPUT -d 10.1.0.0/16 -m conntrack --ctstate DNAT -j ACCEPT";
-        AssertFinding(await Check(iptables, Nat), "warning", Rule);
+        var findings = await FindForwardDrops(ruleset);
+
+        Assert.Equal(dropped, findings.SingleOrDefault()?.Text.Split("by default: ")[1]);
     }
 
     [Theory]
-    [InlineData(Status + "'dnat'}}," + Accept, 0)]
-    [InlineData(Status + "'snat'}}," + Accept, 2)]
-    [InlineData(To + Subnet + Status + "'dnat'}}," + Accept, 1)]
-    [InlineData(To + Subnet + "{'xt':{'type':'match','name':'conntrack'}}," + Accept, 1)]
-    public async Task Rule_that_accepts_published_ports_ends_the_warning(string rule, int warnings) =>
-        Assert.Equal(warnings, (await Check(Ruleset("drop", ("input", rule)), Nat)).Count(f => f.Level == "warning"));
-
-    [Theory]
-    [InlineData(Status + "'dnat'}}," + Accept, "input ip daddr 10.1.0.0/16 ip saddr 10.1.0.0/16 accept'")]
-    [InlineData(To + Subnet + "{'xt':{'type':'match','name':'conntrack'}}," + Accept, "saddr 10.1.0.0/16 accept'")]
-    [InlineData(To + Subnet + Source + Subnet + Accept, "daddr 10.1.0.0/16 ct status dnat accept'")]
-    public async Task Published_ports_and_traffic_between_hosts_each_need_their_rule(string rule, string missing)
+    [InlineData(
+        "",
+        "'nft add rule inet filter input iifname \\\"ipvnat-*\\\" accept' and 'nft add rule inet filter input oif"
+    )]
+    [InlineData(Drop, "'nft insert rule inet filter input index 1 iifname")]
+    public async Task Advice_for_a_forward_chain_keeps_earlier_bans_in_force(string last, string advice)
     {
-        var findings = await FirewallChecks.Run(
-            new RouteScene($"parent=eth0 {Nat}").View,
-            () => Task.FromResult<string?>(Ruleset("drop", ("input", rule)).Replace('\'', '"')),
-            Machine,
-            hasPeers: true
-        );
-
-        var finding = Assert.Single(findings, f => f.Text.Contains("10.1.0.0/16", StringComparison.Ordinal));
-        AssertFinding([finding], "warning", missing);
+        var ruleset = Forward(Ruleset("drop", ("input", Ssh + Drop), ("input", last)), "inet");
+        AssertFinding(await FindForwardDrops(ruleset), "warning", advice);
     }
 
     [Theory]
-    [InlineData("wan0", "", "warning", "nft insert rule ip filter input ip daddr 10.1.0.0/16 accept")]
-    [InlineData("wan0", "{'jump':{'target':'DOCKER-USER'}}", "warning", "nft add rule ip filter input ip daddr")]
-    [InlineData("wan0", To + Subnet + Accept, "ok", "no nftables chain drops")]
-    [InlineData("wan0", Status + "'dnat'}}," + Accept, "ok", "no nftables chain drops")]
-    [InlineData("eth0", "", "ok", "no nftables chain drops")]
-    public async Task Forward_chain_affects_a_NAT_network_only_if_the_default_route_avoids_its_parent(
-        string uplink,
-        string rule,
-        string level,
-        string text
-    )
+    [InlineData("", "", null)]
+    [InlineData("", "{'counter':null},{'xt':{'type':'target','name':'REJECT'}}", null)]
+    [InlineData("", From + "'eth0'}}," + Drop, "'iptables -t filter -I FORWARD 2 -o ipvnat-+ -j ACCEPT'")]
+    [InlineData(Drop, "", "'iptables -t filter -I DOCKER-USER -o ipvnat-+ -j RETURN'")]
+    public void Default_of_the_FORWARD_chain_is_left_to_the_daemon(string user, string last, string? advice)
     {
-        WriteFile("/proc/net/route", $"{uplink}\t00000000\t0100000A\t0003\t0\t0\t0\t00000000\t0\t0\t0");
-        var ruleset = Ruleset("drop", ("input", rule))
-            .Replace("'hook':'input'", "'hook':'forward'", StringComparison.Ordinal)
-            .Replace("'inet'", "'ip'", StringComparison.Ordinal)
+        var json = Forward(
+                Ruleset("drop", ("input", JumpTo("DOCKER-USER")), ("input", last), ("DOCKER-USER", user)),
+                "ip"
+            )
+            .Replace("'input'", "'FORWARD'", StringComparison.Ordinal)
             .Replace('\'', '"');
-        var view = new RouteScene("parent=eth0 ipvlan_mode=l3s nat=on").View;
-        var findings = await FirewallChecks.Run(view, () => Task.FromResult<string?>(ruleset), Machine);
-        AssertFinding(findings, level, text);
+        var flow = new FirewallFlow(P("10.1.0.0/16"), Traffic.Published, "eth0", "ipvnat-1");
+        var ruleset = FirewallRuleset.Parse(json, hasIptables: true);
 
-        var conditions = await FirewallChecks.RunForForwardedNat(
-            view,
-            () => uplink == "eth0" ? throw new InvalidOperationException() : Task.FromResult<string?>(ruleset),
-            Machine
-        );
-        Assert.Equal(findings.Where(f => f.Level == "warning"), conditions);
+        var drops = ruleset.FindDroppingChains(flow).ToList();
+
+        Assert.NotEmpty(FirewallRuleset.Parse(json, hasIptables: false).FindDroppingChains(flow));
+        Assert.Equal(advice is null, drops.Count == 0);
+        if (advice is not null)
+            Assert.Contains(advice, FirewallAdvice.AcceptGateways(ruleset, drops), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Forward_chain_of_firewalld_is_reported_only_by_doctor()
+    {
+        var ruleset = Forward(Ruleset("drop"), "inet").Replace("'filter'", "'firewalld'", StringComparison.Ordinal);
+
+        Assert.Empty(await FindForwardDrops(ruleset));
+        AssertFinding(await Check(ruleset, Nat), "warning", "ipvnat-* in firewalld");
+    }
+
+    [Fact]
+    public async Task Input_chain_that_keeps_NAT_containers_from_the_host_is_named_without_a_warning()
+    {
+        var findings = await Check(Ruleset("drop"), Nat);
+
+        AssertFinding([Assert.Single(findings)], "ok", "chain inet filter input keeps", "tcp dport PORT accept'");
     }
 
     [Theory]
@@ -194,13 +196,11 @@ public sealed class DoctorFirewallTests : DoctorTestBase
     }
 
     [Theory]
-    [InlineData(Drop, "ipvlan_mode=l3s", "'-I ufw-not-local -d 10.1.0.0/16 -j RETURN' before")]
-    [InlineData("{'return':null}", "ipvlan_mode=l3s", "them, run 'ufw allow to 10.1.0.0/16'.")]
-    [InlineData(Drop, Nat, "'-I ufw-before-input -d 10.1.0.0/16 -m conntrack --ctstate DNAT -j ACCEPT' before")]
-    [InlineData(null, "ipvlan_mode=l3s", "run 'nft insert rule")]
+    [InlineData(Drop, "'-I ufw-not-local -d 10.1.0.0/16 -j RETURN' before")]
+    [InlineData("{'return':null}", "them, run 'ufw allow to 10.1.0.0/16'.")]
+    [InlineData(null, "run 'nft insert rule")]
     public async Task Advice_for_ufw_exempts_the_subnet_from_its_check_for_local_addresses(
         string? notLocal,
-        string option,
         string text
     )
     {
@@ -212,7 +212,7 @@ public sealed class DoctorFirewallTests : DoctorTestBase
                 ("ufw-not-local", notLocal),
                 ("input", JumpTo("ufw-after-input")),
             ];
-        var findings = await Check(Ruleset("drop", [("input", JumpTo("ufw-before-input")), .. enabled]), option);
+        var findings = await Check(Ruleset("drop", [("input", JumpTo("ufw-before-input")), .. enabled]));
         AssertFinding([findings[0]], "warning", text);
     }
 
@@ -223,7 +223,7 @@ public sealed class DoctorFirewallTests : DoctorTestBase
         AssertFinding(await Check(output), "ok", "not checked");
 
     [Fact]
-    public async Task Ruleset_is_not_read_without_an_L3S_network() =>
+    public async Task Ruleset_is_not_read_without_an_L3S_or_NAT_network() =>
         Assert.Empty(await FirewallChecks.Run(Scene.View, () => throw new InvalidOperationException()));
 
     private Task<IReadOnlyList<HealthCondition>> Check(string? ruleset, string option = "ipvlan_mode=l3s") =>
@@ -233,10 +233,26 @@ public sealed class DoctorFirewallTests : DoctorTestBase
             Machine
         );
 
+    private Task<IReadOnlyList<HealthCondition>> FindForwardDrops(string ruleset) =>
+        FirewallChecks.FindForwardDrops(
+            new RouteScene($"parent=eth0 {Nat}").View,
+            hasPeers: true,
+            () => Task.FromResult<string?>(ruleset.Replace('\'', '"')),
+            Machine
+        );
+
+    private static string Forward(string ruleset, string family) =>
+        ruleset
+            .Replace("'hook':'input'", "'hook':'forward'", StringComparison.Ordinal)
+            .Replace("'inet'", $"'{family}'", StringComparison.Ordinal);
+
     private static string JumpTo(string chain) => "{'jump':{'target':'" + chain + "'}}";
 
     private static bool Drops(string ruleset) =>
-        FirewallRuleset.Parse(ruleset.Replace('\'', '"')).FindDroppingChains(P("10.1.0.0/16"), Link("eth0")).Any();
+        FirewallRuleset
+            .Parse(ruleset.Replace('\'', '"'))
+            .FindDroppingChains(new(P("10.1.0.0/16"), Traffic.Routed, "eth0"))
+            .Any();
 
     private static string Ruleset(string policy, params (string Chain, string Statements)[] rules)
     {

@@ -20,6 +20,16 @@ public sealed class DoctorLinkTests : DoctorTestBase
         Assert.Same(current, LinkChecks.RefreshIfParentIsMissing(Scene.View, current, () => current with { }));
     }
 
+    [Theory]
+    [InlineData("nat=on", "warning")]
+    [InlineData("ipvlan_mode=l3", "error")]
+    public void Missing_parent_is_only_a_warning_for_a_NAT_network(string option, string level)
+    {
+        var scene = new RouteScene($"parent=eth0 {option}");
+        var kernel = scene.Kernel.Observe([]) with { Links = [] };
+        AssertFinding(LinkChecks.Check(scene.View, kernel, Machine), level, "does not exist");
+    }
+
     [Fact]
     public void Path_MTU_below_the_link_MTU_is_an_error()
     {

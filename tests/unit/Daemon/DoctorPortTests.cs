@@ -48,26 +48,15 @@ public sealed class DoctorPortTests : DoctorTestBase
     }
 
     [Theory]
-    [InlineData("1", "'sysctl -w net/ipv6/conf/wan0/accept_ra=2 net/ipv6/conf/all/forwarding=1'")]
-    [InlineData("0", "'sysctl -w net/ipv6/conf/all/forwarding=1'")]
-    public void Advice_to_forward_IPv6_keeps_router_advertisements_as_they_are(string acceptRa, string command)
+    [InlineData("nat=on", "closed to other machines. To admit a network or a prefix, run '.* -o nat_allow=SOURCE ")]
+    [InlineData("nat=full nat_allow=192.0.2.7", "does not list.* -o nat_allow=192.0.2.7,SOURCE ")]
+    [InlineData("nat=on policy=closed", "^$")]
+    [InlineData("ipvlan_mode=l3", "^$")]
+    public void Isolation_is_described_with_the_option_that_opens_it(string options, string pattern)
     {
-        var zero = new string('0', 32);
-        WriteFile("/proc/net/ipv6_route", $"{zero} 00 {zero} 00 {zero} 00000400 00000001 00000000 00000003 wan0");
-        WriteFile("/proc/sys/net/ipv6/conf/all/forwarding", "0");
-        WriteFile("/proc/sys/net/ipv6/conf/wan0/accept_ra", acceptRa);
-        var view = new RouteScene("parent=eth0 nat=on").View;
-        AssertFinding(NatChecks.CheckForwarding(Machine, view), "warning", command);
-    }
-
-    [Theory]
-    [InlineData("parent=eth0 nat=on", 0)]
-    [InlineData("parent=eth0 nat=on ipvlan_mode=l3 ipvlan_flag=vepa", 1)]
-    public void Forwarding_on_the_parent_is_required_only_in_L3_mode(string options, int warnings)
-    {
-        WriteFile("/proc/net/route", "eth0 00000000 FE00000A 0003 0 0 0 00000000 0 0 0");
-        WriteFile("/proc/sys/net/ipv4/conf/eth0/forwarding", "0");
-        Assert.Equal(warnings, NatChecks.CheckForwarding(Machine, new RouteScene(options).View).Count());
+        var scene = new RouteScene($"parent=eth0 {options}");
+        scene.Allocate('a', "10.1.0.2");
+        Assert.Matches(pattern, string.Concat(NatChecks.DescribeIsolation(scene.View).Select(f => f.Text)));
     }
 
     private HostView CreateView(params EndpointState[] endpoints) =>

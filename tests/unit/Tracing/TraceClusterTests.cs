@@ -96,13 +96,15 @@ public sealed class TraceClusterTests : ClientClusterTestBase
 
         public bool PingFromHost(InspectedEndpoint endpoint) => throw new InvalidOperationException();
 
-        public IProbeCapture StartCapture(IpFamily family, ushort echoId)
+        public IProbeCapture StartCapture(InspectedEndpoint endpoint, ushort echoId)
         {
             calls.Enqueue($"{host} capture");
             return this;
         }
 
         public Sightings Read() => Sightings.RequestOut | Sightings.RequestIn;
+
+        public string FindDrop() => "";
 
         public void Dispose() => calls.Enqueue($"{host} close");
     }

@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Tracing;
 using Xunit;
+using static IpvlanActors.Tests.Unit.Support.Domains;
 using static IpvlanActors.Tests.Unit.Tracing.TraceSamples;
 
 namespace IpvlanActors.Tests.Unit.Tracing;
@@ -30,6 +31,16 @@ public sealed class TraceDiagnosisTests
 
     /// <summary>A source behind NAT whose requests left by a link other than the parent.</summary>
     private static readonly EndState Translated = Sent with { IsTranslated = true, HostRoute = OtherLink };
+
+    private static readonly NetworkSpec Front = Spec("10.1.0.0/16", "parent=eth0 nat=on") with { Name = "front" };
+    private static readonly NetworkSpec Back = Spec("10.2.0.0/16", "parent=eth0 nat=on nat_allow=192.0.2.7") with
+    {
+        Name = "back",
+    };
+    private static readonly NetworkSpec Routed = Spec("10.3.0.0/16", "parent=eth0 ipvlan_mode=l3") with
+    {
+        Name = "routed",
+    };
 
     /// <summary>Maps a fault to its trace, the first broken step, and a pattern for that step's text and fix.</summary>
     private static readonly Dictionary<string, (TraceReport Trace, string Step, string Pattern)> Faults = new()
@@ -80,9 +91,78 @@ public sealed class TraceDiagnosisTests
             "'ip route get 198.51.100.7' on h1"
         ),
         ["NAT replies not forwarded"] = (
-            TraceServer(Translated with { Seen = Sightings.RequestOut | Sightings.ReplyIn }),
+            TraceServer(Nat(Translated) with { Seen = Sightings.RequestOut | Sightings.ReplyIn }),
             "return-path",
-            "h1 must forward them from eth1, because the parent is eno1"
+            "forward chain for ipvnat-1"
+        ),
+        ["isolated NAT network"] = (TraceNetworks(Front, Back), "isolation", "-o nat_allow=192.0.2.7,front back'"),
+        ["NAT network towards a routed one"] = (TraceNetworks(Front, Routed), "isolation", "nat_allow=routed front'"),
+        ["internal NAT target"] = (
+            TraceNetworks(Front, Back with { Internal = true }),
+            "isolation",
+            "back is internal"
+        ),
+        ["internal NAT source"] = (
+            TraceDiagnosis.Diagnose(Web with { State = Nat(Stuck) }, Server, from: Front with { Internal = true }),
+            "isolation",
+            "front is internal"
+        ),
+        ["ban in DOCKER-USER"] = (
+            TraceServer(Nat(Stuck) with { DroppedBy = "the rule with handle 7 in chain ip filter DOCKER-USER" }),
+            "firewall",
+            "handle 7 in chain ip filter DOCKER-USER drops the packets on h1 .*-j RETURN"
+        ),
+        ["input chain"] = (
+            TraceServer(Nat(Stuck) with { IsPeerOwnHost = true, DroppedBy = "the policy of chain ip filter INPUT" }),
+            "firewall",
+            "-I INPUT -i ipvnat-"
+        ),
+        ["port rejected on the target's host"] = (
+            Trace(
+                Source with
+                {
+                    Probe = Answered with { Port = PortState.Refused },
+                },
+                Nat(Target) with
+                {
+                    DroppedBy = "the policy of chain inet filter forward",
+                },
+                80
+            ),
+            "firewall",
+            "drops the packets on h2"
+        ),
+        ["NAT parent without a carrier, between hosts"] = (
+            Trace(Nat(Stuck) with { Parent = new("eno1", true, false, 1500) }, Unreached),
+            "link",
+            "cable"
+        ),
+        ["firewall between NAT siblings, whose parent is missing"] = (
+            TraceSiblings(Nat(Stuck) with { Parent = null }, Nat(Unreached) with { Parent = null }),
+            "remote-endpoint",
+            "in one of the containers"
+        ),
+        ["firewall between pods, which the host forwards"] = (
+            TraceSiblings(Pod(Stuck), Pod(Unreached)),
+            "remote-endpoint",
+            "forward chain for ipvnat-1"
+        ),
+        ["NAT container and ipvlan container of one host"] = (
+            TraceSiblings(Nat(Stuck)),
+            "host-route",
+            "connect db to its own host"
+        ),
+        ["tunnel blocked from a NAT host of version 1.2"] = (
+            Trace(
+                Sent with
+                {
+                    Type = new LinkType.Ipvlan(IpvlanMode.L3, IpvlanFlag.Vepa),
+                    HostRoute = Sent.HostRoute! with { TunnelPort = 4055 },
+                },
+                Nat(Unreached)
+            ),
+            "next-hop",
+            "UDP port 4055"
         ),
         ["NAT needs no return route"] = (
             TraceServer(Translated with { Probe = Silence with { RepliesToHost = true } }),
@@ -213,6 +293,15 @@ public sealed class TraceDiagnosisTests
         Assert.Equal("reachable", Trace(Source with { HostRoute = null }, Target with { HostRoute = null }).Outcome);
 
     [Fact]
+    public void Isolation_that_a_host_does_not_enforce_yet_is_named_but_not_broken()
+    {
+        var trace = TraceDiagnosis.Diagnose(Web with { State = Source }, Db with { State = Target }, 0, Front, Back);
+
+        Assert.Equal("reachable", trace.Outcome);
+        Assert.Contains("nat_allow=192.0.2.7,front", trace.Steps[1].Fix, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Lower_MTU_is_not_a_fault_when_the_sender_is_notified()
     {
         var trace = Trace(Source with { Probe = Answered with { ExpectedMtu = 1450, LargestPacket = 1450 } }, Target);
@@ -263,8 +352,26 @@ public sealed class TraceDiagnosisTests
     private static TraceReport Trace(EndState source, EndState target, int port = 0) =>
         TraceDiagnosis.Diagnose(Web with { State = source }, Db with { State = target }, port);
 
-    private static TraceReport TraceSiblings(EndState source) =>
-        TraceDiagnosis.Diagnose(Web with { State = source }, Db with { Host = "h1", State = Unreached });
+    private static EndState Nat(EndState state) =>
+        state with
+        {
+            Type = new LinkType.Macvlan(MacvlanMode.Bridge),
+            GatewayLink = "ipvnat-1",
+        };
+
+    private static EndState Pod(EndState state) =>
+        Nat(state) with
+        {
+            Type = new LinkType.Macvlan(MacvlanMode.Private),
+            ContainerRoute = new("default via 10.1.0.1 dev eth0", "eth0", Ip.Parse("10.1.0.1")),
+            HostRoute = new("10.1.0.66 dev ipvnat-1", "ipvnat-1", null),
+        };
+
+    private static TraceReport TraceNetworks(NetworkSpec from, NetworkSpec to) =>
+        TraceDiagnosis.Diagnose(Web with { State = Nat(Stuck) }, Db with { State = Unreached }, 0, from, to);
+
+    private static TraceReport TraceSiblings(EndState source, EndState? target = null) =>
+        TraceDiagnosis.Diagnose(Web with { State = source }, Db with { Host = "h1", State = target ?? Unreached });
 
     private static TraceReport TraceServer(EndState source) =>
         TraceDiagnosis.Diagnose(Web with { State = source }, Server);

@@ -2,45 +2,50 @@ using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Runtimes;
+using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Netlink.Sockets;
 
 namespace IpvlanActors.Daemon.Features.Nat;
 
-/// <summary>Checks published ports, and the host settings that <c>nat=on</c> needs but does not change.</summary>
+/// <summary>Checks published ports, and describes the isolation of NAT networks.</summary>
 internal static class NatChecks
 {
+    private const int MaxListed = 8;
+
     private static readonly Prefix PublicIpv6 = Prefix.Parse("2000::/3");
 
     /// <summary>
-    /// Warns if the default route is not on a NAT network's parent and forwarding is off. Replies then arrive on
-    /// another link, where ipvlan does not receive them. In L3 mode, it does not receive them on the parent either.
+    /// Names what the isolation blocks for each NAT network that has endpoints on this host. That is no fault, so the
+    /// findings are not warnings.
     /// </summary>
-    public static IEnumerable<HealthCondition> CheckForwarding(MachineFiles machine, HostView view) =>
-        from network in view.Networks.Values
-        where network is { Spec.HasNat: true, Parent: not null }
-        from family in network.Spec!.Subnets.Select(s => s.Prefix.Family).Distinct()
-        let links = GetDefaultLinks(machine, family)
-        where links.Count > 0 && (network.Spec!.HasHairpin || links[0] != network.Parent!.Name.Value)
-        let cause = network.Spec!.HasHairpin
-            ? "the network uses L3 mode"
-            : $"the default route uses {links[0]}, not the parent {network.Parent!.Name}"
-        let setting = family == IpFamily.V4 ? $"ipv4/conf/{links[0]}/forwarding" : "ipv6/conf/all/forwarding"
-        where machine.ReadNumber($"/proc/sys/net/{setting}") == 0
-        let acceptRa = $"net/ipv6/conf/{links[0]}/accept_ra"
-        let keepRouters = family == IpFamily.V6 && machine.ReadNumber($"/proc/sys/{acceptRa}") == 1
-            ? $"{acceptRa}=2 "
-            : ""
-        select CheckResult.Warning(
-            $"containers in network {network.Spec!.Name} receive no {family.Name()} replies from outside: {cause}, "
-                + "and forwarding is off",
-            $"Run 'sysctl -w {keepRouters}net/{setting}=1', add that to a file in /etc/sysctl.d, and allow the "
-                + "network's subnets in the firewall's forward chain."
-                + (
-                    keepRouters.Length > 0
-                        ? " With forwarding on, links ignore router advertisements unless accept_ra is 2."
-                        : ""
-                )
-        );
+    public static IEnumerable<HealthCondition> DescribeIsolation(HostView view)
+    {
+        var all = view.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>().ToList();
+        var used = view
+            .Networks.Values.Where(n => n is { Spec.HasNat: true, Holders.IsEmpty: false })
+            .Select(n => n.Spec!)
+            .Where(spec => PolicyOption.GetValue(spec) != PolicyOption.Closed)
+            .OrderBy(spec => spec.Name, StringComparer.Ordinal)
+            .ToList();
+        var findings = used.Take(MaxListed).Select(Describe);
+        if (used.Count > MaxListed)
+            findings = findings.Append(
+                $"the same applies to {FormatNetworks(used.Skip(MaxListed).Select(n => n.Name))}"
+            );
+        return findings.Select(text => CheckResult.Passed(text));
+
+        string Describe(NetworkSpec spec)
+        {
+            if (spec.Internal)
+                return $"network {spec.Name} is internal, so its containers reach only each other";
+            var blocked = all.FindAll(other => other.IsRouted && !NatReach.Allows(other, spec));
+            var allowed = NatAllowOption.Option.GetValue(spec.Options);
+            return $"the unpublished ports of network {spec.Name} are closed to other machines"
+                + (allowed.Length > 0 ? " that nat_allow does not list" : "")
+                + (blocked.Count > 0 ? $", and to {FormatNetworks(blocked.Select(n => n.Name))}" : "")
+                + $". To admit a network or a prefix, run '{IsolationStep.FormatCommand(spec, "SOURCE")}'";
+        }
+    }
 
     /// <summary>
     /// Warns of ports on an address that the host lacks. A join accepts them, because the address may appear later.
@@ -106,20 +111,6 @@ internal static class NatChecks
         ).DistinctBy(finding => finding.Text);
     }
 
-    /// <summary>Warns of ports on a loopback address that the LAN can reach at the container's own address.</summary>
-    public static IEnumerable<HealthCondition> CheckLoopbackPorts(HostView view) =>
-        from endpoint in GetPublishers(view)
-            .Where(e => e.Spec.Published!.All.Any(IsOnLoopback))
-            .DistinctBy(e => e.Network)
-        let network = view.Networks.GetValueOrDefault(endpoint.Network)?.Spec
-        where network is { HasNat: true, HasOnlyNat: false } && PolicyOption.GetValue(network) != PolicyOption.Closed
-        select CheckResult.Warning(
-            $"{PortRules.DescribeOwner(endpoint)} publishes {endpoint.Spec.Published!.All.First(IsOnLoopback)}, but a "
-                + $"machine on the LAN that adds a route to network {network.Name} reaches all of its ports",
-            $"Run 'ipvlanctl network update -o nat=only {network.Name}'"
-                + (network.HasHairpin ? "." : " while its containers are stopped.")
-        );
-
     /// <summary>Warns if the host has a public IPv6 address, on which ports without an address are closed.</summary>
     public static IEnumerable<HealthCondition> CheckIpv6Clients(HostView view, ObservedKernel kernel) =>
         (
@@ -137,35 +128,17 @@ internal static class NatChecks
                     $"the published ports of network {network} refuse IPv6 clients, because its containers have no "
                         + "IPv6 address",
                     "Create the network again with IPv6, as with Compose's 'enable_ipv6: true'. For IPv4 only, publish "
-                        + "on 0.0.0.0. They are relayed only for Docker, with nat=only and policy=open."
+                        + "on 0.0.0.0. They are relayed only for Docker, with policy=open."
                 )
             );
 
-    /// <summary>Returns the input link that forward chains see instead of a bridge, or null if there is none.</summary>
-    public static LinkName? FindBypass(MachineFiles machine, LinkName parent, IpFamily family) =>
-        machine.ReadNumber($"/proc/sys/net/bridge/bridge-nf-call-{(family == IpFamily.V4 ? "ip" : "ip6")}tables") == 1
-        && machine.Exists($"/proc/sys/net/ipv4/conf/{Hairpin.GetBypass(parent)}")
-            ? Hairpin.GetBypass(parent)
-            : null;
-
-    /// <summary>Returns the links of the default routes, which the kernel lists in order of preference.</summary>
-    public static List<string> GetDefaultLinks(MachineFiles machine, IpFamily family) =>
-        [
-            .. machine
-                .ReadLines(family == IpFamily.V4 ? "/proc/net/route" : "/proc/net/ipv6_route")
-                .Select(line =>
-                    line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) switch
-                    {
-                        [var link, "00000000", _, _, _, _, _, "00000000", ..] => link,
-                        [{ Length: 32 }, "00", _, _, _, _, _, _, _, var link] => link,
-                        _ => null,
-                    }
-                )
-                .OfType<string>()
-                .Where(link => link is not ("lo" or "*")), // unreachable routes
-        ];
-
-    private static bool IsOnLoopback(PublishedPort port) => port.HostAddress is { IsLoopback: true };
+    /// <summary>Lists the first networks by name, and counts the others.</summary>
+    public static string FormatNetworks(IEnumerable<string> names)
+    {
+        var all = names.Distinct().Order(StringComparer.Ordinal).ToList();
+        return $"{(all.Count == 1 ? "network" : "networks")} {string.Join(", ", all.Take(MaxListed))}"
+            + (all.Count > MaxListed ? $" and {all.Count - MaxListed} more" : "");
+    }
 
     private static List<EndpointState> GetPublishers(HostView view) =>
         [

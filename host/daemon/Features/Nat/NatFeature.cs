@@ -11,13 +11,11 @@ internal sealed class NatFeature : Feature
 {
     public override IEnumerable<HealthCheck> Checks =>
         [
-            new("nat", Runs.Both, c => NatChecks.CheckForwarding(c.Files, c.View), HealthChecks.Machine),
             new("nat", Runs.InDoctor, c => NatChecks.CheckHostAddresses(c.View, c.Kernel)),
             new("nat", Runs.InDoctor, c => NatChecks.CheckConflicts(c.View)),
             new("nat", Runs.InDoctor, CheckListeners),
-            new("nat", Runs.InDoctor, c => NatChecks.CheckLoopbackPorts(c.View)),
             new("nat", Runs.InDoctor, c => NatChecks.CheckIpv6Clients(c.View, c.Kernel)),
-            // nft 1.0.6 can print invalid JSON for the probes' table, so they follow the listings of the ruleset.
+            new("isolation", Runs.InDoctor, c => NatChecks.DescribeIsolation(c.View)),
             new("nat-traffic", Runs.InDoctor, CheckTraffic) { After = FirewallChecks.Check },
         ];
 
@@ -34,12 +32,7 @@ internal sealed class NatFeature : Feature
     {
         if (view.Networks.GetValueOrDefault(id) is not { Spec.HasNat: true } network)
             return [];
-        var machine = new MachineFiles("/");
         view = HostView.Empty with { Networks = HostView.Empty.Networks.SetItem(id, network) };
-        return
-        [
-            .. NatChecks.CheckForwarding(machine, view),
-            .. await FirewallChecks.RunForForwardedNat(view, FirewallChecks.ListRuleset, machine),
-        ];
+        return await FirewallChecks.Monitor(view, hasPeers: false);
     }
 }

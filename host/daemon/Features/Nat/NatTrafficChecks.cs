@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Policy;
+using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Netlink.Tracing;
 
@@ -15,9 +16,6 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
 {
     private const int MaxSubnets = 8;
 
-    /// <summary>The traces of concurrent probes would mix.</summary>
-    private static readonly Lock OneAtATime = new();
-
     private readonly IReadOnlyDictionary<(string Link, IpFamily Family), Ip> _routers = DefaultRouters.Read(machine);
 
     public Task<List<HealthCondition>> Run() =>
@@ -30,7 +28,7 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
             from endpoint in view.Endpoints.Values
             where endpoint is { IsJoined: true, Sandbox: not null, Names.Pod.Length: 0 }
             let network = view.Networks.GetValueOrDefault(endpoint.Network)
-            where network is { Spec.HasNat: true, Parent: not null }
+            where network is { Spec: { HasNat: true, Internal: false }, Parent: not null }
             where PolicyOption.GetValue(network!.Spec) != PolicyOption.Closed
             from address in endpoint.Addresses
             orderby network!.Spec!.Name, address.Address.Family, endpoint.OtherDefaults, endpoint.Created
@@ -38,16 +36,11 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
 
         // One failure is enough, because each takes seconds and the next probably has the same cause.
         var findings = new List<HealthCondition>();
-        lock (OneAtATime)
+        foreach (var targets in groups.Take(MaxSubnets))
         {
-            foreach (
-                var targets in groups
-                    .Take(MaxSubnets)
-                    .TakeWhile(_ => findings.TrueForAll(f => f.Severity == HealthSeverity.Ok))
-            )
-            {
-                findings.AddRange([.. CheckOutbound(targets.First()), .. targets.SelectMany(CheckPublished).Take(1)]);
-            }
+            findings.AddRange([.. CheckOutbound(targets.First()), .. targets.SelectMany(CheckPublished).Take(1)]);
+            if (findings.Exists(f => f.Severity != HealthSeverity.Ok))
+                break;
         }
 
         return findings;
@@ -68,18 +61,6 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
     {
         var (network, endpoint, address) = target;
         var parent = network.Parent!.Name;
-        Ip? client =
-            network.Spec!.HasHairpin
-            && _routers.TryGetValue((parent.Value, address.Family), out var router)
-            && !router.IsLinkLocal
-                ? router
-                : null;
-
-        // An injected packet misses the bridge's netfilter hooks, so rules that name a link treat it differently.
-        var link =
-            client is not null && NatChecks.FindBypass(machine, parent, address.Family) is { } bypass
-                ? $" (arriving on {parent}, whereas real packets arrive on {bypass})"
-                : "";
         return from port in endpoint.Spec.Published?.All ?? []
             where port.Protocol == PortProtocol.Tcp
             from own in kernel.Addresses
@@ -89,9 +70,8 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
             where own.Address.Address.Family == address.Family && port.Covers(own.Address.Address)
             let server = new SocketEnd(own.Address.Address, port.HostPort)
             select Evaluate(
-                $"from {client?.ToString() ?? "this host"} to published port {server.ToEndPoint()} of network "
-                    + $"{network.Spec!.Name}{link}",
-                () => NatProbe.ConnectIn(parent, server, client),
+                $"from this host to published port {server.ToEndPoint()} of network {network.Spec!.Name}",
+                () => NatProbe.ConnectIn(server),
                 refused: "passes the host, but the container refuses it"
             );
     }
@@ -108,7 +88,7 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
                 { IsAnswered: true } => CheckResult.Passed($"TCP {path} works"),
                 { DroppedBy: { } rule } => CheckResult.Warning(
                     $"TCP {path} is dropped by {rule}",
-                    "Unless that is intended, accept the network's traffic there. 'nft --handle list ruleset' shows it."
+                    NetfilterDrop.Advise(rule)
                 ),
                 _ => CheckResult.Warning($"TCP {path} gets no reply", Advise(CountReversePathDrops() != before)),
             };
@@ -120,15 +100,11 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
     }
 
     private string Advise(bool hasReversePathDrops) =>
-        NatChecks.CheckForwarding(machine, view).FirstOrDefault()?.Advice
-        ?? (
-            hasReversePathDrops
-                ? "The reverse path filter dropped packets meanwhile. Run 'sysctl -w net.ipv4.conf.all.rp_filter=2'."
-            : machine.ReadLines("/proc/net/ip_tables_names").Any()
-                ? "No nftables rule drops it. Check 'iptables-legacy-save', and the container's own firewall."
-            : "No nftables rule on this host drops it. Check the container's own firewall and routes, 'ip rule', and "
-                + "the parent's tc filters."
-        );
+        hasReversePathDrops
+            ? "The reverse path filter dropped packets meanwhile. Run 'sysctl -w net.ipv4.conf.all.rp_filter=2'."
+        : machine.ReadLines("/proc/net/ip_tables_names").Any()
+            ? "No nftables rule drops it. Check 'iptables-legacy-save', and the container's own firewall."
+        : "No nftables rule on this host drops it. Check the container's own firewall and routes, and 'ip rule'.";
 
     /// <summary>The file has a line of names and a line of values for each protocol.</summary>
     private string? CountReversePathDrops() =>

@@ -39,6 +39,8 @@ internal static partial class TraceMapping
                 ParentName = proto.ParentName,
                 Parent = Read(proto.Parent),
                 IsParentInContainer = proto.IsParentInContainer,
+                GatewayLink = proto.GatewayLink,
+                DroppedBy = proto.DroppedBy,
                 IsTranslated = proto.IsTranslated,
                 HostAddress = proto.HostAddress.ToIpOrNull(),
                 Block = proto.Block.ToPrefixOrNull(),
@@ -60,7 +62,7 @@ internal static partial class TraceMapping
     [MapProperty(nameof(EndState.Type), nameof(Wire.TraceStateReply.Flag))]
     [MapProperty(nameof(EndState.Type), nameof(Wire.TraceStateReply.IsMacvlan), Use = nameof(IsMacvlan))]
     [MapperIgnoreSource("IsRoutedByHost")]
-    [MapperIgnoreSource("UsesHairpin")]
+    [MapperIgnoreSource("HasGateway")]
     [MapperIgnoreSource("NatUplink")]
     [MapperIgnoreSource("UsesOtherLink")]
     [MapperIgnoreSource("CanProbe")]

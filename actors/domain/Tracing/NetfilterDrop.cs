@@ -1,0 +1,32 @@
+using IpvlanActors.Domain.Nat;
+
+namespace IpvlanActors.Domain.Tracing;
+
+/// <summary>Gives advice on the nftables rule or policy that has dropped a probe through NAT.</summary>
+public static class NetfilterDrop
+{
+    /// <param name="rule">See <see cref="EndState.DroppedBy"/>. The text ends with the table and the chain.</param>
+    /// <param name="isForHost">Whether the probe was for an address of the host itself.</param>
+    public static string Advise(string rule, bool isForHost = false)
+    {
+        const string Links = PrivateLink.GatewayPrefix;
+        var words = rule.Split(' ');
+        if (Array.Exists(words, word => word.StartsWith(NatRules.Table, StringComparison.Ordinal)))
+        {
+            return "That table is ipvland's. Check the network's options nat_allow and policy, and run 'ipvlanctl "
+                + "status' on that host.";
+        }
+
+        return "Unless that is intended, "
+            + (
+                words[^1] == "DOCKER-USER"
+                    ? $"put a rule with '-j RETURN' for this traffic of the links {Links}+ before it"
+                : isForHost
+                    ? $"accept the port from the links {Links}* in that chain, as in 'iptables -I INPUT -i {Links}+ "
+                        + "-p tcp --dport PORT -j ACCEPT'"
+                : $"accept the traffic from and to the links {Links}* in that chain"
+            )
+            + ". On that host, 'nft --handle list ruleset' shows the rules, and 'ipvlanctl doctor' prints the command "
+            + "for a chain that drops by default.";
+    }
+}
