@@ -362,9 +362,7 @@ internal sealed partial class ScheduleRun
     /// <summary>The lab's routers have no routes to containers.</summary>
     private bool IsTrueMissingReturnRoute(string text) =>
         _model.Networks.Any(n =>
-            n.IsRouted
-            && !n.IsOn("nat")
-            && text.Contains($"no route back to network {n.Name},", StringComparison.Ordinal)
+            n.IsRouted && !n.HasNat && text.Contains($"no route back to network {n.Name},", StringComparison.Ordinal)
         );
 
     /// <summary>The lab's routers have no address in an L2 network's subnet.</summary>

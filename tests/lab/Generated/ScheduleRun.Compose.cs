@@ -88,7 +88,7 @@ internal sealed partial class ScheduleRun
                 name: {{Shared}}
                 driver: {{driver}}
                 ipam: { driver: {{driver}} }
-                driver_opts: { parent: eth0, nat: only, dns: "on", discovery: "on"{{options}} }
+                driver_opts: { parent: eth0, nat: "on", discovery: "on"{{options}} }
             """
         );
         string[] command =
@@ -124,8 +124,7 @@ internal sealed partial class ScheduleRun
                         new()
                         {
                             ["parent"] = "eth0",
-                            ["nat"] = NetworkPlan.Only,
-                            ["dns"] = "on",
+                            ["nat"] = "on",
                             ["discovery"] = "on",
                         }
                     )

@@ -66,7 +66,7 @@ internal sealed partial class ScheduleRun
     {
         if (_model.Networks.Count >= MaxNetworks)
             return Skipped;
-        var network = Draw(random, ++_lastName % 100, HasTraffic, _modes);
+        var network = Draw(random, ++_lastName % 100, HasTraffic, _conditions.HasOldHosts, _modes);
         network.ChooseLink();
         AddServices(network, number);
         var result = await RunCommand(host, $"network create {network.Arguments}");
@@ -163,7 +163,7 @@ internal sealed partial class ScheduleRun
         {
             Alias = Pick(random, NameModel.Aliases),
             Tier = Pick(random, "front", "back"),
-            PublishedPort = network.IsOn("nat") && random.Next(4) > 0 ? 8000 + ++_lastName : null,
+            PublishedPort = network.HasNat && random.Next(4) > 0 ? 8000 + ++_lastName : null,
         };
         var options =
             (isFixed && network.Number > 0 ? $" --ip 10.{100 + network.Number}.0.{random.Next(2, 62)}" : "")

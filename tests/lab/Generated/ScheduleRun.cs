@@ -200,9 +200,10 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
             return;
         string[] addresses = _schedule.Has(Traits.Racks) ? ["10.1.0.50", "fd01::50"] : ["10.0.0.50", "fd00::50"];
         var lan = await _cluster.AddRouter($"{addresses[0]}/24", $"{addresses[1]}/64");
-        if (_schedule.Has(Traits.Racks))
+        _model.EntryHost = _schedule.Has(Traits.Racks) ? null : "h1";
+        if (_model.EntryHost is null)
             await lan.Ip("route add default via 10.1.0.254", "route add default via fd01::fe");
-        else if (_schedule.Has(Traits.Docker))
+        else
             await lan.Ip("route add default via 10.0.0.1", "route add default via fd00::1");
         AddMachine(new(Party.Lan, Party.Lan, lan.Path), addresses);
     }

@@ -21,6 +21,8 @@ internal sealed class Conditions(LabCluster cluster, IReadOnlyList<FaultyHost> m
     /// </summary>
     public bool MayAwaitReports { get; set; }
 
+    public bool HasOldHosts => machines.Any(m => m.Lab.Daemon.Programs != Machine.BinDirectory);
+
     private bool CanAllReport =>
         BrokenPaths.Count == 0 && machines.All(m => m.IsMember ? m.IsHealthy : m.Damage.Count == 0);
 

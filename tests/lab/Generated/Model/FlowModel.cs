@@ -59,7 +59,7 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
                 {
                     IsToService = holders?.Keys.Any(s => s.Address.Equals(via?.Address)) == true,
                 };
-                if (!hasRoute && MayUseHostAccess(from, to) && IsAllowed(flow))
+                if (!hasRoute && MayPassIsolation(from, to) && IsAllowed(flow))
                     continue;
                 var isAllowed = hasRoute && IsAllowed(flow);
                 if (!isAllowed || (ProductModel.MustKnow(from.Party, to.Party, conditions) && !ExceedsLocalMtu(flow)))
@@ -76,7 +76,7 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
     private string? GetMtu(End end) => model.Find(end.Network)?.Options.GetValueOrDefault("mtu");
 
     /// <summary>
-    /// ipvlan drops a packet that exceeds the receiver's MTU if it comes from the same host or through its NAT, as
+    /// A link drops a packet that exceeds the receiver's MTU if it comes from the same host or through its NAT, as
     /// doctor reports. The reply is as large as the request, so both ends count.
     /// </summary>
     private bool ExceedsLocalMtu(Flow flow) =>
@@ -108,7 +108,7 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
                     yield return new(end, other, null, hasRoute);
             }
 
-            var hasNat = network.IsOn("nat") && HasOneNetwork(end);
+            var hasNat = network.HasNat && HasOneNetwork(end);
             var (host, lan) = (FindMachine(end.Party.Host, "", family), FindMachine(Party.Lan, "", family));
             if (
                 (
@@ -127,13 +127,30 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
                 continue;
             yield return new(end, lan, null, true);
 
-            // The LAN's machine routes through h1, whose firewall forwards nothing to other hosts.
-            var isAdmitted = family == AddressFamily.InterNetwork && network["nat_allow"] == "10.0.0.48/29";
-            if (network["nat"] == NetworkPlan.Only && (!isAdmitted || end.Party.Host == "h1"))
+            if (AdmitsLan(end) is { } isAdmitted)
                 yield return new(lan, end, null, isAdmitted);
             if (end.Party.PublishedPort is { } port)
                 yield return new(lan, end, new(host.Address, port), true);
         }
+    }
+
+    /// <summary>
+    /// Returns whether the LAN's machine gets to an unpublished port of a NAT network, or null if that depends on
+    /// faults or on the link between the hosts.
+    /// </summary>
+    private bool? AdmitsLan(End end)
+    {
+        if (model.EntryHost is not { } entry || conditions.HasOldHosts)
+            return null;
+        var network = model.Find(end.Network)!;
+        var isAdmitted =
+            network.IsClosed
+            || (end.Address.AddressFamily == AddressFamily.InterNetwork && network["nat_allow"] == "10.0.0.48/29");
+        if (end.Party.Host == entry)
+            return isAdmitted;
+        if (model.Outdated.Contains(entry) || !conditions.AreInSync(entry, end.Party.Host))
+            return null;
+        return isAdmitted && (network.Parent != "eth0" || network.IsOn("encrypted")) ? null : isAdmitted;
     }
 
     /// <summary>Returns null for paths that depend on a container's default route or on the routers.</summary>
@@ -142,19 +159,30 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
         var (source, target) = (model.Find(from.Network)!, model.Find(to.Network)!);
         if (source == target)
             return source.IsRouted || conditions.GetRack(from.Party.Host) == conditions.GetRack(to.Party.Host);
-        if (MayUseHostAccess(from, to) && !target.IsClosed)
+        if (!HasOneNetwork(from) || !HasOneNetwork(to))
             return null;
-        return HasOneNetwork(from) && HasOneNetwork(to) ? source.Parent == target.Parent && source.IsRouted : null;
+        if (!source.HasNat && !target.HasNat)
+            return source.Parent == target.Parent && source.IsRouted;
+        if (conditions.HasOldHosts)
+            return null;
+
+        // A NAT network is isolated, unless the rules of a closed target decide.
+        return source.HasNat && target.HasNat && target.IsClosed && source.Parent == target.Parent;
     }
 
     /// <summary>
-    /// NAT gives a connection the host's address, so it reaches what the host reaches unless policy forbids that.
+    /// Returns whether the isolation of NAT networks leaves a flow to the policy, although it may have no route. NAT
+    /// gives a connection to an L2 network the host's address, so it reaches what the host reaches.
     /// </summary>
-    private bool MayUseHostAccess(End from, End to) =>
-        (model.Find(from.Network), model.Find(to.Network)) is ({ } source, { } target)
-        && source.IsOn("nat")
-        && target.IsOn("host_access")
-        && source.Parent != target.Parent;
+    private bool MayPassIsolation(End from, End to) =>
+        IsContainer(from)
+        && IsContainer(to)
+        && (model.Find(from.Network), model.Find(to.Network)) is ({ } source, { } target)
+        && (
+            target.HasNat
+                ? target.IsClosed
+                : source.HasNat && (target.IsRouted ? source.IsClosed || target.IsClosed : target.IsOn("host_access"))
+        );
 
     private static bool HasOneNetwork(End end) => end.Party.Networks.Count() == 1;
 

@@ -11,14 +11,19 @@ internal sealed record NetworkPlan(string Name, int Number, Dictionary<string, s
     /// <summary>Whether the subnet is so small that each block is a single address.</summary>
     public bool IsTiny { get; init; }
 
+    /// <summary>Whether the previous release must accept its options, and give them the same meaning.</summary>
+    public bool SuitsOldHosts { get; init; }
+
     public List<ServicePlan> Services { get; } = [];
 
     public string Parent => Options["parent"];
 
-    /// <summary>The value of <c>nat</c> that also selects the parent's mode.</summary>
+    /// <summary>A spelling of <c>nat=on</c>. As a parent's mode, it gives the parent only NAT networks.</summary>
     public const string Only = "only";
 
-    public string Mode => this["nat"] == Only ? "l3" : Options["ipvlan_mode"];
+    public bool HasNat => IsOn("nat");
+
+    public string Mode => HasNat ? "l3" : Options["ipvlan_mode"];
 
     public bool IsRouted => Mode != "l2";
 
@@ -29,7 +34,8 @@ internal sealed record NetworkPlan(string Name, int Number, Dictionary<string, s
         + (IsDualStack ? $"--subnet=2001:db8:{Number}::/64 " : "")
         + $"{string.Concat(Options.Select(o => $"-o {o.Key}={o.Value} "))}{Name}";
 
-    public string this[string option] => Read(Options, option);
+    public string this[string option] =>
+        option == "dns" && HasNat && !Options.ContainsKey(option) ? "on" : Read(Options, option);
 
     public bool IsOn(string option) => this[option] is "on" or Only;
 
@@ -43,21 +49,32 @@ internal sealed record NetworkPlan(string Name, int Number, Dictionary<string, s
         };
 
     /// <param name="modes">The mode of each parent that is in use, since a parent has only one.</param>
-    public static NetworkPlan Draw(Random random, int number, bool hasTraffic, Dictionary<string, string> modes)
+    public static NetworkPlan Draw(
+        Random random,
+        int number,
+        bool hasTraffic,
+        bool hasOldHosts,
+        Dictionary<string, string> modes
+    )
     {
         var parent = hasTraffic ? Pick(random, "eth0", "eth0", "eth0.10", "eth0.20") : "eth0";
         modes.TryAdd(parent, hasTraffic ? Pick(random, "l2", "l3", "l3s", "l3s") : "l3");
+        // A NAT network shares its parent with every mode.
+        var mode = hasTraffic && !hasOldHosts && number % 5 == 4 ? Only : modes[parent];
         var options = new Dictionary<string, string>
         {
             ["parent"] = parent,
-            [modes[parent] == Only ? "nat" : "ipvlan_mode"] = modes[parent],
+            [mode == Only ? "nat" : "ipvlan_mode"] = mode,
         };
-        if (modes[parent] == "l3s" && random.Next(4) > 0)
+        if (mode == "l3s" && random.Next(4) > 0)
             options["nat"] = "on";
+        if (hasOldHosts)
+            options["dns"] = "off";
         var plan = new NetworkPlan($"n{number}", number, options)
         {
             IsDualStack = random.Next(2) == 0,
             IsTiny = random.Next(8) == 0,
+            SuitsOldHosts = hasOldHosts,
         };
         foreach (var (option, values) in plan.GetChanges(hasTraffic).Where(_ => random.Next(4) > 0))
             options[option] = Pick(random, values);
@@ -79,14 +96,14 @@ internal sealed record NetworkPlan(string Name, int Number, Dictionary<string, s
     public void AddServices(bool hasServers, bool isOneLan)
     {
         const int LanNetworks = 27;
-        if (IsOn("nat") && isOneLan && Parent == "eth0" && Number < LanNetworks)
+        if (HasNat && isOneLan && Parent == "eth0" && Number < LanNetworks)
         {
             Add($"10.0.0.{200 + (2 * Number)}", "db");
             Add($"10.0.0.{201 + (2 * Number)}", "tier=front");
             if (IsDualStack)
                 Add($"fd00::1:{Number}", "db");
         }
-        else if (!IsOn("nat") && (isOneLan || IsRouted))
+        else if (!HasNat && (isOneLan || IsRouted))
         {
             Add($"10.{100 + Number}.0.3", "db", hasServers ? 80 : null);
             Add($"10.{100 + Number}.0.5", "tier=front");
@@ -106,15 +123,16 @@ internal sealed record NetworkPlan(string Name, int Number, Dictionary<string, s
     {
         yield return ("policy", ["closed", "closed", "closed", "open", "open", "audit"]);
         yield return ("dns", ["on", "on", "off"]);
-        if (this["nat"] == Only)
-            yield return ("nat_allow", ["10.0.0.48/29", "10.0.0.51"]);
-        if (!hasTraffic || Number == 0)
+        if (!hasTraffic)
             yield break;
-        yield return ("mtu", ["1300", "1400"]);
-        if (IsRouted)
+        if (Number > 0)
+            yield return ("mtu", ["1300", "1400"]);
+        if (Number > 0 && IsRouted)
             yield return ("encrypted", ["on", "off"]);
-        if (!IsOn("nat"))
+        if (!HasNat)
             yield return ("host_access", ["on", "on", "off"]);
+        else if (!SuitsOldHosts)
+            yield return ("nat_allow", ["10.0.0.48/29", "10.0.0.51"]);
     }
 
     public static T Pick<T>(Random random, params IReadOnlyList<T> values) => values[random.Next(values.Count)];

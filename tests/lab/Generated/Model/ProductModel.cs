@@ -48,6 +48,9 @@ internal sealed record Rule(string From, string To, string Port)
 /// <summary>What the faults permit, by host name.</summary>
 internal interface IConditions
 {
+    /// <summary>Whether a host still runs the previous release, which does not isolate NAT networks.</summary>
+    bool HasOldHosts { get; }
+
     /// <summary>Whether packets get from each to the other.</summary>
     bool CarryPackets(string one, string other);
 
@@ -84,6 +87,9 @@ internal sealed class ProductModel
 
     /// <summary>The hosts that a command reported as pending. They may not enforce its change.</summary>
     public HashSet<string> Outdated { get; } = [];
+
+    /// <summary>The host through which the LAN's machine routes, or null if it has no route to containers.</summary>
+    public string? EntryHost { get; set; }
 
     public NetworkPlan? Find(string network) => Networks.Find(n => n.Name == network);
 

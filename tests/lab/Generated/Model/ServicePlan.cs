@@ -8,7 +8,7 @@ namespace IpvlanActors.Tests.Lab.Generated.Model;
 internal sealed record ServicePlan(NetworkPlan Network, IPAddress Address, string Member, int? Port = null)
 {
     /// <summary>Whether the holder's host has the address, instead of the holder.</summary>
-    public bool IsOnHost => Network.IsOn("nat");
+    public bool IsOnHost => Network.HasNat;
 
     /// <summary>Whether other hosts have a route to the address.</summary>
     public bool IsRouted => Network.IsRouted && !IsOnHost;
