@@ -13,7 +13,7 @@ NAMES = {
     "rack": "one rack, with tunnels", "tunnel": "two racks, tunnel", "router": "two racks, router",
     "flannel": "two racks, flannel stand-in",
 }
-OURS = re.compile("ipvland|nat=on.*|host with NAT|closed|dns=on|rack|tunnel|router")
+OURS = re.compile("ipvland|nat=on|pods|host with NAT|closed|dns=on|rack|tunnel|router")
 
 
 class Results:

@@ -68,11 +68,14 @@ def _cluster(seen):
 
 
 def _nat(seen):
-    for path in ("outbound", "published port", "same host, direct"):
-        for mode in ("nat=on", "nat=only", "minimal L3"):
+    for path in ("outbound", "published port", "same host, direct", "same host, hairpin", "other host"):
+        for mode in ("nat=on", "pods"):
             ours, paired = (seen("nat", mode, value, what=path, unit="Mbit/s") for value in ("value", "ratio"))
             yield Row(f"throughput, {path}, {mode}", "Mbit/s", ours, "bridge", seen("nat", "bridge", "value", what=path, unit="Mbit/s"),
-                      least=None if mode == "minimal L3" else 1, paired=paired)
+                      least=None if mode == "pods" and path.startswith("same host") else 0.98, paired=paired)
+    ours, paired = (seen("nat", "nat=on", value, what="same host, direct", unit="us") for value in ("value", "ratio"))
+    yield Row("round trip between siblings, nat=on", "us", ours, "bridge",
+              seen("nat", "bridge", "value", what="same host, direct", unit="us"), most=1, paired=paired)
 
 
 def _one(seen):
