@@ -49,9 +49,9 @@ public static class AttachRules
                     && !Ownership.IsSlaveAlias(kernel.Link(index)?.Alias, out _, out _)
                 ) // Ignores the host_access link.
                 {
+                    var kind = spec.HasNat ? "A NAT" : $"An {spec.Mode.ToString().ToLowerInvariant()}";
                     return $"subnet {subnet.Prefix} overlaps the host's subnet {address.Prefix} on "
-                        + $"{kernel.Link(index)?.Name}. An {spec.Mode.ToString().ToLowerInvariant()} network is "
-                        + "routed, so it must use a separate subnet.";
+                        + $"{kernel.Link(index)?.Name}. {kind} network is routed, so it must use a separate subnet.";
                 }
             }
         }

@@ -6,17 +6,18 @@ public static class ClusterLink
     /// <summary>The label of a network whose <c>parent=auto</c> prefers that link to the default route's.</summary>
     public const string Label = "ipvland.prefer-cluster-link";
 
+    /// <param name="type">See <see cref="NetworkSpec.ParentLinkType"/>.</param>
     /// <returns>
     /// The link and the address's subnet. Null if the address is on a link that cannot carry the containers' traffic,
     /// such as a loopback, dummy or WireGuard link.
     /// </returns>
-    public static (LinkName Name, Prefix Subnet)? Find(Ip? address, ObservedKernel kernel)
+    public static (LinkName Name, Prefix Subnet)? Find(Ip? address, ObservedKernel kernel, LinkType? type = null)
     {
         foreach (var assigned in kernel.Addresses.Where(a => a.Address.Address == address))
         {
             if (
-                kernel.Link(assigned.LinkIndex) is { Kind: not ("dummy" or "ipvlan") } link
-                && ParentObstacle.Find(link, kernel, LinkType.Default) is null
+                kernel.Link(assigned.LinkIndex) is { IsEthernet: true, Kind: not ("dummy" or "ipvlan") } link
+                && ParentObstacle.Find(link, kernel, type) is null
             )
             {
                 return (link.Name, assigned.Address.Prefix);
@@ -24,5 +25,22 @@ public static class ClusterLink
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Returns the link for <c>parent=auto</c> with NAT on a host without a default route: that of the cluster address,
+    /// or else the only plausible uplink. Returns null if neither exists.
+    /// </summary>
+    public static LinkName? FindWithoutDefaultRoute(Ip? address, ObservedKernel kernel)
+    {
+        if (Find(address, kernel) is { } cluster)
+            return cluster.Name;
+        var links = kernel
+            .Addresses.Where(a => !a.Address.Address.IsLinkLocal)
+            .Select(a => kernel.Link(a.LinkIndex))
+            .OfType<ObservedLink>()
+            .Where(l => l is { IsLoopback: false, Kind: not ("bridge" or "dummy") } && !Ownership.IsOurAlias(l.Alias))
+            .Select(l => l.Name);
+        return links.Distinct().ToList() is [var only] ? only : null;
     }
 }

@@ -112,11 +112,17 @@ public sealed record HostView(
     public NetworkSpec? FindParentConflict(ParentLink parent, NetworkId network, NetworkSpec spec) =>
         Parents.FindConflict(parent.Name.Value, network, spec);
 
-    /// <summary>Returns the attached networks on a network's parent, including itself.</summary>
+    /// <summary>Returns the attached networks whose links have the same parent as a network's, including it.</summary>
     public IEnumerable<HostNetworkState> GetNetworksOnParent(HostNetworkState network) =>
-        network is { Spec: { } spec, Parent: { Made: not ParentKind.Container } parent }
-            ? Parents.GetNetworks(parent.Name.Value, spec).Where(Networks.ContainsKey).Select(id => Networks[id])
-            : [];
+        network switch
+        {
+            { Spec.HasNat: true } => [network],
+            { Spec: { } spec, Parent: { Made: not ParentKind.Container } parent } => Parents
+                .GetNetworks(parent.Name.Value, spec)
+                .Where(Networks.ContainsKey)
+                .Select(id => Networks[id]),
+            _ => [],
+        };
 
     /// <summary>Updates an endpoint's state.</summary>
     public HostView With(EndpointId endpoint, EndpointState state, int events = 1)

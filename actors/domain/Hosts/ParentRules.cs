@@ -37,17 +37,18 @@ public static class ParentRules
 
         // A name such as auto.30 refers to a link if that link or its base exists.
         if (ParentSelector.Parse(text) is not { } selector || (selector.Vlan.Length > 0 && IsLinkName(text, kernel)))
-            return ResolveByName(text, kernel, spec.LinkType);
+            return ResolveByName(text, kernel, spec.ParentLinkType);
         var (link, refusal) = Select(selector, text, defaultRouteLink, kernel);
         if (link is null)
             return (null, refusal);
         return selector.Vlan.Length == 0
-            ? ResolveExisting(link.Name, link, kernel, spec.LinkType)
-            : ResolveByName($"{link.Name}{selector.Vlan}", kernel, spec.LinkType);
+            ? ResolveExisting(link.Name, link, kernel, spec.ParentLinkType)
+            : ResolveByName($"{link.Name}{selector.Vlan}", kernel, spec.ParentLinkType);
     }
 
     /// <summary>Resolves a name to an existing link or to a VLAN to create.</summary>
-    public static (ParentLink? Link, Refusal? Refusal) ResolveByName(string text, ObservedKernel kernel, LinkType type)
+    /// <param name="type">See <see cref="NetworkSpec.ParentLinkType"/>.</param>
+    public static (ParentLink? Link, Refusal? Refusal) ResolveByName(string text, ObservedKernel kernel, LinkType? type)
     {
         if (!LinkName.TryParse(text, out _))
             return Refuse(RefusalCodes.ParentInvalid, $"parent {text} is not a valid interface name.");
@@ -179,7 +180,7 @@ public static class ParentRules
         LinkName name,
         ObservedLink found,
         ObservedKernel kernel,
-        LinkType type
+        LinkType? type
     )
     {
         if (ParentObstacle.Find(found, kernel, type) is { } obstacle)
@@ -197,7 +198,7 @@ public static class ParentRules
         return (ParentLink.Given(name), null);
     }
 
-    private static (ParentLink? Link, Refusal? Refusal) ResolveVlan(string text, ObservedKernel kernel, LinkType type)
+    private static (ParentLink? Link, Refusal? Refusal) ResolveVlan(string text, ObservedKernel kernel, LinkType? type)
     {
         var dot = text.LastIndexOf('.');
         if (dot <= 0)

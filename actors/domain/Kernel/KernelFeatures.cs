@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Macvlan;
+
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>
@@ -14,6 +16,8 @@ public sealed record KernelFeatures(
     /// <summary>The result for a kernel that supports everything.</summary>
     public static KernelFeatures Complete { get; } = new(null, null, null, null);
 
+    public string? VethProblem { get; init; }
+
     /// <summary>Why the socket for <see cref="IKernel.ProbeAddresses"/> cannot be opened, or null if it can.</summary>
     public string? PacketSocketFailure { get; init; }
 
@@ -21,16 +25,30 @@ public sealed record KernelFeatures(
     public ImmutableArray<string> Problems =>
         [.. new[] { IpvlanProblem, VlanProblem, DummyProblem }.OfType<string>().Distinct()];
 
-    /// <summary>Returns why no container can get a link of this type, or null.</summary>
-    public string? GetLinkProblem(LinkType type) => type is LinkType.Macvlan ? MacvlanProblem : IpvlanProblem;
+    /// <summary>Returns why no container can get a link in a network with these options, or null.</summary>
+    public string? GetLinkProblem(ImmutableSortedDictionary<string, string> options) =>
+        NetworkOptions.Nat.IsEnabled(options) ? MacvlanProblem ?? VethProblem
+        : MacvlanOptions.IsUsed(options) ? MacvlanProblem
+        : IpvlanProblem;
 
-    /// <summary>Returns the problems that concern a host. With only macvlan networks, it needs nothing else.</summary>
-    public IEnumerable<string> GetProblems(IEnumerable<NetworkSpec> networks)
+    /// <summary>Returns the problems that affect a host's networks, or that leave it without any usable link.</summary>
+    public IEnumerable<string> GetProblems(IEnumerable<(NetworkSpec Spec, ParentLink? Parent)> networks)
     {
         if (this == Complete)
             return [];
-        var types = networks.Select(n => n.LinkType).ToHashSet();
-        var own = types.Select(GetLinkProblem).OfType<string>().Distinct();
-        return types.Count > 0 && types.All(t => t is LinkType.Macvlan) ? own : Problems.Union(own);
+        string?[] problems =
+        [
+            .. IpvlanProblem is null || MacvlanProblem is null ? [] : new[] { IpvlanProblem, MacvlanProblem },
+            .. networks.SelectMany(n => new[] { GetLinkProblem(n.Spec.Options), GetParentProblem(n.Parent) }),
+        ];
+        return problems.OfType<string>().Distinct();
     }
+
+    private string? GetParentProblem(ParentLink? parent) =>
+        parent?.Made switch
+        {
+            ParentKind.Vlan => VlanProblem,
+            ParentKind.Dummy => DummyProblem,
+            _ => null,
+        };
 }

@@ -11,15 +11,16 @@ public sealed record ParentObstacle(LinkName Parent, string Code, string Cause, 
     public Refusal ToRefusal() => new(Code, $"parent {Parent} {Cause}. {Fix}");
 
     /// <summary>Returns the obstacle that is visible in the parent's own namespace, or null.</summary>
-    public static ParentObstacle? Find(ObservedLink parent, ObservedKernel kernel, LinkType type)
+    /// <param name="type">The type of the links on the parent, or null if the host only routes through it.</param>
+    public static ParentObstacle? Find(ObservedLink parent, ObservedKernel kernel, LinkType? type)
     {
-        if (parent.IsLoopback || !parent.IsEthernet)
+        if (parent.IsLoopback || (!parent.IsEthernet && type is not null))
         {
             var cause = parent.IsLoopback ? "is a loopback interface" : "is not an Ethernet interface";
             return new(
                 parent.Name,
                 RefusalCodes.ParentInvalid,
-                $"{cause}, which is not a valid {type.Kind} parent link",
+                $"{cause}, which is not a valid {type?.Kind ?? "NAT"} parent link",
                 "Use an Ethernet interface."
             );
         }
@@ -38,6 +39,8 @@ public sealed record ParentObstacle(LinkName Parent, string Code, string Cause, 
             );
         }
 
+        if (type is null)
+            return null;
         if (!type.SharesParentMac && (parent.IsWireless || parent.Kind == "ipvlan"))
         {
             return new(

@@ -51,11 +51,13 @@ public static class MacvlanOptions
             yield break;
         }
 
-        const string Advice = "Remove that option, or use link=ipvlan";
         if (NetworkOptions.Nat.IsEnabled(options))
-            yield return Refuse("link=macvlan", $"{NetworkOptions.Nat.Format(options)} needs a routed mode. {Advice}");
+            yield return Refuse("link=macvlan", "it puts containers on the LAN, unlike NAT. Remove one of the two");
         else if (NetworkOptions.Mode.GetValue(options) is not "l2" and var routed)
-            yield return Refuse("link=macvlan", $"it cannot route, as ipvlan_mode={routed} requires. {Advice}");
+            yield return Refuse(
+                "link=macvlan",
+                $"it cannot route, as ipvlan_mode={routed} requires. Remove one of the two"
+            );
         else if (NetworkOptions.Flag.GetValue(options) is var flag && flag != Mode.GetValue(options))
             yield return Refuse($"ipvlan_flag={flag}", $"it does not apply to link=macvlan. Use macvlan_mode={flag}");
     }

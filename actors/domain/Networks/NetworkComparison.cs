@@ -58,7 +58,7 @@ public static class NetworkComparison
                 || (
                     option == NetworkOptions.ParentIn && NetworkOptions.Parent.GetRawValue(request.Options) is not null
                 );
-            if (isSpecified && option.GetValue(request.Options) != option.GetValue(spec.Options))
+            if (isSpecified && !option.IsSatisfied(request.Options, spec.Options))
                 yield return $"has {option.Format(spec.Options)}, not {option.Format(request.Options)}";
         }
 

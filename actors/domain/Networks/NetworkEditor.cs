@@ -18,6 +18,7 @@ public static class NetworkEditor
         var (next, invalid) = NetworkSpecReader.Read(request);
         if (next is null)
             return (null, invalid);
+        next = NatDefinition.CarryOver(current, next);
         if (SpecChange.Between(current, next).FirstOrDefault(c => c.Effect == ChangeEffect.Never) is { } refused)
         {
             var text =

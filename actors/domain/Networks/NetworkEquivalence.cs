@@ -61,6 +61,8 @@ public static class NetworkEquivalence
         );
         if (wanted != actual)
             yield return $"has {actual} on this host, not {wanted}";
+        else if (!requested.IsIsolated && requested.Internal != existing.Internal)
+            yield return existing.Internal ? "is internal" : "is not internal";
 
         foreach (var option in FindDifferentOptions(requested, existing))
             yield return $"has {option.Format(existing.Options)}, not {option.Format(requested.Options)}";
@@ -83,9 +85,7 @@ public static class NetworkEquivalence
     /// Returns the options that keep a definition from joining a network. The parent is not among them.
     /// </summary>
     public static IEnumerable<NetworkOption> FindDifferentOptions(NetworkSpec requested, NetworkSpec existing) =>
-        NetworkOptions.All.Where(o =>
-            IsCompared(o, requested) && o.GetValue(requested.Options) != o.GetValue(existing.Options)
-        );
+        NetworkOptions.All.Where(o => IsCompared(o, requested) && !o.IsSatisfied(requested.Options, existing.Options));
 
     private static bool IsCompared(NetworkOption option, NetworkSpec requested) =>
         AlwaysCompared.Contains(option)

@@ -1,5 +1,4 @@
 using System.Globalization;
-using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Domain.Networks;
 
@@ -48,6 +47,11 @@ public sealed class NetworkOption(string key, string help)
     /// <summary>Whether a requested value must match the value of an existing network.</summary>
     public bool MustMatch { get; init; } = true;
 
+    /// <summary>
+    /// The values of an ipvlan option that NAT accepts although its links are not ipvlan, or empty for other options.
+    /// </summary>
+    public ImmutableArray<string> NatValues { get; init; } = [];
+
     /// <summary>Formats the error for an invalid value, using Docker's wording where it exists.</summary>
     public Func<string, string>? FormatError { get; init; }
 
@@ -67,18 +71,6 @@ public sealed class NetworkOption(string key, string help)
 
     public string EffectText => SpecChange.Describe(Effect);
 
-    /// <summary>Returns when a change takes effect. NAT can change at any time if the links stay as they are.</summary>
-    public ChangeEffect GetEffect(
-        ImmutableSortedDictionary<string, string> old,
-        ImmutableSortedDictionary<string, string> next
-    ) =>
-        this == NetworkOptions.Nat
-        && IsEnabled(old)
-        && IsEnabled(next)
-        && NetworkOptions.Mode.GetValue(old) == NetworkOptions.Mode.GetValue(next)
-            ? ChangeEffect.Immediate
-            : Effect;
-
     public bool MatchesName(string name) =>
         Key.EndsWith(HostSuffix, StringComparison.Ordinal)
             ? name.StartsWith(Key[..^(HostSuffix.Length - 1)], StringComparison.Ordinal)
@@ -94,9 +86,26 @@ public sealed class NetworkOption(string key, string help)
     public string GetValue(ImmutableSortedDictionary<string, string> options) =>
         GetRawValue(options) is { } raw ? Normalize(raw) : DefaultFor?.Invoke(options) ?? Default;
 
+    /// <summary>
+    /// Returns the value that affects a network, or an empty string if there is none. With NAT, the ipvlan options have
+    /// no effect, except for an explicit <c>ipvlan_flag=vepa</c>.
+    /// </summary>
+    public string GetActiveValue(ImmutableSortedDictionary<string, string> options) =>
+        IsOverriddenByNat(options) && GetRawValue(options) != "vepa" ? "" : GetValue(options);
+
+    /// <summary>Returns whether an existing network has the value that a definition requests.</summary>
+    public bool IsSatisfied(
+        ImmutableSortedDictionary<string, string> requested,
+        ImmutableSortedDictionary<string, string> existing
+    ) =>
+        GetValue(requested) == GetValue(existing)
+        || (IsOverriddenByNat(requested) && NatValues.Contains(GetValue(requested)));
+
     /// <returns>Display text, such as <c>mtu=1400</c> or <c>the default mtu (the parent's)</c>.</returns>
     public string Format(ImmutableSortedDictionary<string, string> options) =>
-        GetValue(options) is { Length: > 0 } value ? $"{Key}={value}" : $"the default {Key} ({DefaultText})";
+        IsOverriddenByNat(options) && GetRawValue(options) is null ? NetworkOptions.Nat.Format(options)
+        : GetValue(options) is { Length: > 0 } value ? $"{Key}={value}"
+        : $"the default {Key} ({DefaultText})";
 
     /// <summary>
     /// Returns the text to store for a value. A Boolean that is not a declared synonym is replaced with the option's
@@ -107,7 +116,7 @@ public sealed class NetworkOption(string key, string help)
 
     /// <summary>Reads an option whose values include on and off, yes and no, or true and false.</summary>
     public bool IsEnabled(ImmutableSortedDictionary<string, string> options) =>
-        GetValue(options) is "on" or "yes" or "true" or CniConventions.FullNat or CniConventions.OnlyNat;
+        GetValue(options) is "on" or "yes" or "true";
 
     /// <returns>The number, or null if the option is unset or invalid.</returns>
     public int? GetNumber(ImmutableSortedDictionary<string, string> options) =>
@@ -130,6 +139,9 @@ public sealed class NetworkOption(string key, string help)
             ? null
             : Refuse(name, value, FormatAlternatives(Values));
     }
+
+    private bool IsOverriddenByNat(ImmutableSortedDictionary<string, string> options) =>
+        !NatValues.IsEmpty && NetworkOptions.Nat.IsEnabled(options);
 
     private Refusal Refuse(string name, string value, string allowedValues) =>
         new(

@@ -115,8 +115,8 @@ internal static class NetworkOptionRules
         {
             yield return new(
                 RefusalCodes.OptionInvalid,
-                $"invalid option {Option}: only L3 and L3S networks with a parent on the host use tunnels. Remove the "
-                    + "option, or set ipvlan_mode=l3 and a parent."
+                $"invalid option {Option}: only NAT, L3 and L3S networks with a parent on the host use tunnels. Remove "
+                    + "the option, or set ipvlan_mode=l3 and a parent."
             );
         }
     }
@@ -134,15 +134,9 @@ internal static class DhcpOptionRules
         if (!LanAddressing.IsUsed(options, IpFamily.V4))
             yield break;
         if (NetworkOptions.Nat.IsEnabled(options))
-        {
-            yield return Refuse(
-                $"{NatOptionRules.DescribeMode(options)}, and DHCP requires L2. Remove one of the two options"
-            );
-        }
+            yield return Refuse("containers behind NAT cannot reach a DHCP server. Remove one of the two options");
         else if (NetworkOptions.Mode.GetValue(options) != "l2")
-        {
             yield return Refuse($"it requires L2 mode, not {NetworkOptions.Mode.Format(options)}. Omit the mode");
-        }
 
         if (request.Internal)
             yield return Refuse("an --internal network cannot reach a DHCP server. Remove one of the two options");
@@ -172,44 +166,25 @@ internal static class NatOptionRules
         var options = request.Options;
         if (!NetworkOptions.Nat.IsEnabled(options))
             yield break;
-        var (mode, flag) = (NetworkOptions.Mode.GetValue(options), NetworkOptions.Flag.GetValue(options));
-        if (NetworkOptions.IsFullNat(options))
+        foreach (var option in new[] { NetworkOptions.Mode, NetworkOptions.Flag })
         {
-            if ((mode, flag) != ("l3", "vepa"))
-                yield return Refuse("it requires ipvlan_mode=l3 and ipvlan_flag=vepa. Omit those two options");
-        }
-        else if (mode != "l3s" && (mode, flag) != ("l3", "vepa"))
-        {
-            yield return Refuse(
-                $"with {NetworkOptions.Mode.Format(options)}, replies bypass the host's netfilter rules. Omit the "
-                    + "mode, or set both ipvlan_mode=l3 and ipvlan_flag=vepa"
-            );
-        }
-        else if (mode == "l3s" && flag != "bridge")
-        {
-            yield return Refuse(
-                $"with {NetworkOptions.Flag.Format(options)}, the host cannot forward traffic to its containers. "
-                    + "Remove the ipvlan_flag option, or set both ipvlan_mode=l3 and ipvlan_flag=vepa"
-            );
+            if (option.Values.Except(option.NatValues).Contains(option.GetValue(options)))
+                yield return Refuse($"it cannot be combined with {option.Format(options)}. Remove that option");
         }
 
-        if (request.Internal)
-            yield return Refuse("an --internal network has no outbound traffic. Remove one of the two options");
-        else if (parents.InContainer)
+        if (parents.InContainer)
             yield return Refuse("with parent_in=container, traffic bypasses the host. Remove one of the two options");
-        else if (parents.IsNone)
-            yield return Refuse("a network without a parent has no outbound traffic. Add '-o parent=auto'");
         if (NetworkOptions.HostAccess.IsEnabled(options))
             yield return Refuse("NAT already connects the host to its containers. Remove the host_access option");
+        foreach (var option in new[] { NatAllowOption.Option, HostIpv4Option.Option })
+        {
+            if (request.Internal && option.GetValue(options).Length > 0)
+                yield return Refuse($"an --internal network reaches only its members. Remove the option {option.Key}");
+        }
 
         Refusal Refuse(string reason) =>
-            new(RefusalCodes.OptionInvalid, $"invalid option {NetworkOptions.Nat.Format(options)}: {reason}.");
+            new(RefusalCodes.OptionInvalid, $"invalid option nat={NatDefinition.GetSpelling(options)}: {reason}.");
     }
-
-    public static string DescribeMode(ImmutableSortedDictionary<string, string> options) =>
-        NetworkOptions.IsFullNat(options)
-            ? $"{NetworkOptions.Nat.Format(options)} requires L3 mode"
-            : "nat=on requires L3S mode";
 }
 
 /// <summary>Validates <c>addresses6=slaac</c> against the rest of a network's definition.</summary>
@@ -221,15 +196,9 @@ internal static class SlaacOptionRules
         if (!LanAddressing.IsUsed(options, IpFamily.V6))
             yield break;
         if (NetworkOptions.Nat.IsEnabled(options))
-        {
-            yield return Refuse(
-                $"{NatOptionRules.DescribeMode(options)}, and SLAAC requires L2. Remove one of the two options"
-            );
-        }
+            yield return Refuse("containers behind NAT get no router advertisements. Remove one of the two options");
         else if (NetworkOptions.Mode.GetValue(options) != "l2")
-        {
             yield return Refuse($"it requires L2 mode, not {NetworkOptions.Mode.Format(options)}. Omit the mode");
-        }
 
         if (request.Internal)
             yield return Refuse("an --internal network has no router. Remove one of the two options");

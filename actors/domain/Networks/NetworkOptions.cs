@@ -31,14 +31,15 @@ public static class NetworkOptions
     public static NetworkOption Parent { get; } =
         new(
             "parent",
-            "Host interface that containers share: a name such as eth0, a VLAN such as eth0.20 (created if missing), "
-                + "auto for the interface of the default route, or a subnet in which the interface has an address. "
-                + "Append a VLAN ID to either, as in auto.30 or 192.0.2.0/24.30"
+            "Host interface that containers share, or with NAT the one that leads to the other hosts: a name such as "
+                + "eth0, a VLAN such as eth0.20 (created if missing), auto for the interface of the default route, or "
+                + "a subnet in which the interface has an address. Append a VLAN ID to either, as in auto.30 or "
+                + "192.0.2.0/24.30"
         )
         {
             Effect = ChangeEffect.RequiresNoEndpoints,
             Placeholder = "LINK",
-            DefaultText = "none, for an isolated network",
+            DefaultText = "auto with NAT, and otherwise none, for an isolated network",
             ValidateText = CheckLink,
         };
 
@@ -70,18 +71,19 @@ public static class NetworkOptions
         new(
             "ipvlan_mode",
             "Operating mode: l2 switches packets, l3 routes them within and between hosts, and l3s is l3 with the "
-                + "host's netfilter rules applied"
+                + "host's netfilter rules applied. With NAT, l3 and l3s are accepted and have no effect"
         )
         {
             Effect = ChangeEffect.RequiresNoEndpoints,
             Values = ["l2", "l3", "l3s"],
             Synonyms = [("", "l2")],
             Default = "l2",
+            NatValues = ["l3", "l3s"],
+            // Hosts of version 1.2 derive these defaults for NAT, and read the result from the stored definition.
             DefaultFor = options =>
-                IsFullNat(options) ? "l3"
+                NatDefinition.ImpliesL3(options) ? "l3"
                 : Nat!.IsEnabled(options) ? "l3s"
                 : "l2",
-            DefaultText = "l2, but l3s with nat=on and l3 with nat=full or only",
             FormatError = value =>
                 $"requested ipvlan mode '{value}' is not valid, 'l2' mode is the ipvlan driver default",
         };
@@ -99,9 +101,9 @@ public static class NetworkOptions
             Default = "bridge",
             DefaultFor = options =>
                 MacvlanOptions.IsUsed(options) ? MacvlanOptions.Mode.GetValue(options)
-                : IsFullNat(options) ? "vepa"
+                : NatDefinition.ImpliesL3(options) ? "vepa"
                 : "bridge",
-            DefaultText = "bridge, but vepa with nat=full or only",
+            NatValues = ["bridge", "vepa"],
             FormatError = value =>
                 $"requested ipvlan flag '{value}' is not valid, 'bridge' is the ipvlan driver default",
         };
@@ -181,14 +183,21 @@ public static class NetworkOptions
     public static NetworkOption Nat { get; } =
         new(
             "nat",
-            "Whether outbound traffic uses the host's address, and containers can publish ports. With full, the "
-                + "host forwards that traffic as it does for a bridge. With only, it also closes all other ports to "
-                + "machines outside the cluster. A network can change between these two at any time"
+            "Whether the network is private, like Docker's bridge: outbound traffic uses the host's address, and "
+                + "others reach only published ports. The values full and only mean on"
         )
         {
             Effect = ChangeEffect.RequiresNoEndpoints,
-            Values = ["on", CniConventions.FullNat, CniConventions.OnlyNat, "off"],
-            Synonyms = [("true", "on"), ("yes", "on"), ("false", "off"), ("no", "off")],
+            Values = ["on", "off"],
+            Synonyms =
+            [
+                (CniConventions.FullNat, "on"),
+                (CniConventions.OnlyNat, "on"),
+                ("true", "on"),
+                ("yes", "on"),
+                ("false", "off"),
+                ("no", "off"),
+            ],
             Default = "off",
         };
 
@@ -199,6 +208,7 @@ public static class NetworkOptions
             Values = ["on", "off"],
             Synonyms = [("true", "on"), ("yes", "on"), ("false", "off"), ("no", "off")],
             Default = "off",
+            DefaultText = "on in a new NAT network, and otherwise off",
         };
 
     public static NetworkOption Discovery { get; } =
@@ -318,12 +328,6 @@ public static class NetworkOptions
     /// <summary>Whether <c>gateway=none</c> is set.</summary>
     public static bool IsGatewayDisabled(ImmutableSortedDictionary<string, string> options) =>
         Gateway.GetValue(options) == None;
-
-    public static bool IsFullNat(ImmutableSortedDictionary<string, string> options) =>
-        Nat.GetValue(options) is CniConventions.FullNat or CniConventions.OnlyNat;
-
-    public static bool IsOnlyNat(ImmutableSortedDictionary<string, string> options) =>
-        Nat.GetValue(options) == CniConventions.OnlyNat;
 
     /// <returns>The option, or null if the name is unknown.</returns>
     public static NetworkOption? Find(string name) => All.FirstOrDefault(o => o.MatchesName(name));

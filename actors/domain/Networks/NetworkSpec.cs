@@ -46,7 +46,12 @@ public sealed record NetworkSpec(
 
     /// <summary>The type of the containers' links in the kernel.</summary>
     [JsonIgnore]
-    public LinkType LinkType => GetLinkType(Options, Mode, Flag);
+    public LinkType LinkType =>
+        ParentLinkType ?? new LinkType.Macvlan(SiblingsPassHost ? MacvlanMode.Private : MacvlanMode.Bridge);
+
+    /// <summary>The type of the links on the parent, or null with NAT, whose containers are on a private link.</summary>
+    [JsonIgnore]
+    public LinkType? ParentLinkType => GetParentLinkType(Options, Mode, Flag);
 
     /// <summary>Whether containers on the network get a DNS server for the names of containers.</summary>
     [JsonIgnore]
@@ -65,11 +70,11 @@ public sealed record NetworkSpec(
 
     /// <summary>Whether hosts also enable forwarding for the network, and accept it in Docker's firewall.</summary>
     [JsonIgnore]
-    public bool HasFullNat => NetworkOptions.IsFullNat(Options);
+    public bool HasFullNat => NatDefinition.ImpliesL3(Options);
 
     /// <summary>Whether machines outside the cluster reach only the network's published ports.</summary>
     [JsonIgnore]
-    public bool HasOnlyNat => NetworkOptions.IsOnlyNat(Options);
+    public bool HasOnlyNat => NatDefinition.IsOnly(Options);
 
     /// <summary>Whether the network uses NAT in L3 mode, where all of its traffic takes the host's hairpin.</summary>
     [JsonIgnore]
@@ -125,6 +130,10 @@ public sealed record NetworkSpec(
     /// <summary>Whether traffic between hosts passes through WireGuard.</summary>
     [JsonIgnore]
     public bool IsEncrypted => EncryptionOption.Option.IsEnabled(Options);
+
+    /// <summary>Whether the NAT containers of one host talk through that host, as kube-proxy requires.</summary>
+    private bool SiblingsPassHost =>
+        NetworkOptions.Flag.GetRawValue(Options) == "vepa" || Labels.ContainsKey(NatDefinition.PodNetworkLabel);
 
     /// <summary>Returns the size of the largest packet that a container sends if no MTU is configured.</summary>
     public int GetDefaultMtu(int parentMtu) => IsEncrypted ? EncryptionOption.GetMtu(parentMtu) : parentMtu;
@@ -185,21 +194,14 @@ public sealed record NetworkSpec(
 
     public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);
 
-    internal static LinkType GetLinkType(
+    internal static LinkType? GetParentLinkType(
         ImmutableSortedDictionary<string, string> options,
         IpvlanMode mode,
         IpvlanFlag flag
-    )
-    {
-        if (!NetworkOptions.Nat.IsEnabled(options))
-            return MacvlanOptions.IsUsed(options)
-                ? new LinkType.Macvlan((MacvlanMode)flag)
-                : new LinkType.Ipvlan(mode, flag);
-
-        // Siblings on private links talk through the host, which is what an explicit vepa asks for.
-        var passesHost = NetworkOptions.Flag.GetRawValue(options) == "vepa";
-        return new LinkType.Macvlan(passesHost ? MacvlanMode.Private : MacvlanMode.Bridge);
-    }
+    ) =>
+        NetworkOptions.Nat.IsEnabled(options) ? null
+        : MacvlanOptions.IsUsed(options) ? new LinkType.Macvlan((MacvlanMode)flag)
+        : new LinkType.Ipvlan(mode, flag);
 }
 
 /// <summary>

@@ -20,6 +20,8 @@ public static class NetworkSpecReader
             return (null, [tooLarge]);
         var refusals = new List<Refusal>();
         CheckName(request.Name, refusals);
+        if (NatDefinition.LacksParent(request.Options, ReadParents(request.Options)))
+            request = request with { Options = request.Options.SetItem(NetworkOptions.Parent.Key, ParentChoice.Auto) };
         var parents = ReadParents(request.Options);
         refusals.AddRange(NetworkOptionRules.Check(request.Options, parents));
         refusals.AddRange(NatOptionRules.Check(request, parents));
@@ -30,7 +32,7 @@ public static class NetworkSpecReader
         refusals.AddRange(HostAddressOption.Check(request.Options, subnets));
         refusals.AddRange(ServiceAddressOption.Check(request, parents, subnets));
         CheckFamilies(request, refusals);
-        if (request.Internal && parents.InContainer)
+        if (request.Internal && parents.InContainer && !NetworkOptions.Nat.IsEnabled(request.Options))
         {
             refusals.Add(
                 new(
@@ -72,17 +74,17 @@ public static class NetworkSpecReader
         );
     }
 
-    /// <summary>Returns the link type that options select. An invalid value counts as the default.</summary>
-    public static LinkType ReadLinkType(ImmutableSortedDictionary<string, string> options) =>
-        NetworkSpec.GetLinkType(options, ReadMode(options), ReadFlag(options));
+    /// <summary>Returns <see cref="NetworkSpec.ParentLinkType"/>. An invalid value counts as the default.</summary>
+    public static LinkType? ReadParentLinkType(ImmutableSortedDictionary<string, string> options) =>
+        NetworkSpec.GetParentLinkType(options, ReadMode(options), ReadFlag(options));
 
-    private static IpvlanMode ReadMode(ImmutableSortedDictionary<string, string> options) =>
+    internal static IpvlanMode ReadMode(ImmutableSortedDictionary<string, string> options) =>
         Enum.TryParse(NetworkOptions.Mode.GetValue(options), true, out IpvlanMode mode) ? mode : IpvlanMode.L2;
 
-    private static IpvlanFlag ReadFlag(ImmutableSortedDictionary<string, string> options) =>
+    internal static IpvlanFlag ReadFlag(ImmutableSortedDictionary<string, string> options) =>
         Enum.TryParse(NetworkOptions.Flag.GetValue(options), true, out IpvlanFlag flag) ? flag : IpvlanFlag.Bridge;
 
-    private static ParentChoice ReadParents(ImmutableSortedDictionary<string, string> options) =>
+    internal static ParentChoice ReadParents(ImmutableSortedDictionary<string, string> options) =>
         new(
             NetworkOptions.Parent.GetRawValue(options) ?? "",
             options

@@ -5,7 +5,7 @@ namespace IpvlanActors.Domain.Networks;
 
 /// <summary>
 /// An immutable index of networks by parent link, used to detect conflicts. The kernel allows only one ipvlan mode and
-/// flag per parent, and no macvlan links beside them.
+/// flag per parent, and no macvlan links beside them. The index omits NAT networks, which have no link on their parent.
 /// </summary>
 public sealed class ParentUsageIndex
 {
@@ -24,7 +24,11 @@ public sealed class ParentUsageIndex
     public static ParentUsageIndex None { get; } = new([]);
 
     public ParentUsageIndex With(string parent, NetworkId network, NetworkSpec spec) =>
-        new(_uses.SetItem(Use.Create(parent, spec), GetNetworks(Use.Create(parent, spec)).SetItem(network, spec)));
+        spec.HasNat
+            ? this
+            : new(
+                _uses.SetItem(Use.Create(parent, spec), GetNetworks(Use.Create(parent, spec)).SetItem(network, spec))
+            );
 
     public ParentUsageIndex Without(string parent, NetworkId network, NetworkSpec spec)
     {
@@ -38,6 +42,8 @@ public sealed class ParentUsageIndex
     /// </summary>
     public NetworkSpec? FindConflict(string parent, NetworkId network, NetworkSpec spec)
     {
+        if (spec.HasNat)
+            return null;
         foreach (var mode in SharedModes.Remove(spec.LinkType.SharedMode))
         {
             foreach (var (other, otherSpec) in GetNetworks(new(parent, mode)))
@@ -68,24 +74,16 @@ public sealed class ParentUsageIndex
                 + $"same type of link, remove network {other.Name}, or use {vlan}.";
         }
 
-        // In the mode of a hairpin, containers without NAT cannot reach each other.
-        var alternative =
-            other.HasOnlyNat ? "nat=only"
-            : other.HasHairpin ? "nat=full"
-            : !spec.HasNat ? FormatMode(other)
-            : other.HasNat ? "nat=on in its default mode"
-            : null;
         return $"parent {parent} is in use by network {other.Name} in mode {FormatMode(other)}, but {subject} "
-            + $"requires {FormatMode(spec)}{(spec.HasNat ? " for NAT" : "")}. The kernel allows only one mode and flag "
-            + $"per parent. {(alternative is null ? "Remove" : $"Use {alternative}, remove")} network {other.Name}, "
-            + $"or use {vlan}."
+            + $"requires {FormatMode(spec)}. The kernel allows only one mode and flag per parent. Use "
+            + $"{FormatMode(other)}, remove network {other.Name}, or use {vlan}."
             + (DockerOrigin.IsGenerated(spec.Name) && spec.Revision == 0 ? SuggestUpdate(spec, other) : "");
     }
 
     /// <summary>Compose presents an edited network as a new one, before its name is known.</summary>
     private static string SuggestUpdate(NetworkSpec spec, NetworkSpec other)
     {
-        NetworkOption[] options = [NetworkOptions.Nat, NetworkOptions.Mode, NetworkOptions.Flag];
+        NetworkOption[] options = [NetworkOptions.Mode, NetworkOptions.Flag];
         var changes = options
             .Where(o => o.GetRawValue(spec.Options) != o.GetRawValue(other.Options))
             .Select(o => $"-o {o.Format(spec.Options)}");

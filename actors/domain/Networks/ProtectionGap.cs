@@ -19,8 +19,6 @@ public sealed class ProtectionGap
             Options = Options.Add(PolicyOption.Option);
         if (EncryptionOption.Option.IsEnabled(requested) && !network.IsEncrypted)
             Options = Options.Add(EncryptionOption.Option);
-        if (NetworkOptions.IsOnlyNat(requested) && network is { HasNat: true, HasOnlyNat: false })
-            Options = Options.Add(NetworkOptions.Nat);
     }
 
     /// <summary>The options that are weaker in the network.</summary>

@@ -92,9 +92,9 @@ public sealed record SpecChange(string Subject, string? Before, string? After, C
                 [
                     new(
                         option.Key,
-                        OrNull(option.GetValue(old)),
-                        OrNull(option.GetValue(next)),
-                        option.GetEffect(old, next)
+                        OrNull(option.GetActiveValue(old)),
+                        OrNull(option.GetActiveValue(next)),
+                        option.Effect
                     ),
                 ]
         );

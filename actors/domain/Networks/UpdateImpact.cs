@@ -53,9 +53,11 @@ public sealed record UpdateImpact(ImmutableArray<(Prefix Subnet, string Change)>
             ? "the parent"
             : NetworkOptions
                 .All.Where(o => o != NetworkOptions.Parent && o != NetworkOptions.ParentAt)
+                .OrderBy(o => o != NetworkOptions.Nat) // It implies changes of the mode and flag.
                 .FirstOrDefault(o =>
-                    o.GetEffect(old.Options, next.Options) == ChangeEffect.RequiresNoEndpoints
-                    && o.GetValue(old.Options) != o.GetValue(next.Options)
+                    o.Effect == ChangeEffect.RequiresNoEndpoints
+                    && o.GetActiveValue(old.Options) != o.GetActiveValue(next.Options)
                 )
-                ?.Key;
+                ?.Key
+                ?? (old.LinkType == next.LinkType ? null : $"the label {NatDefinition.PodNetworkLabel}");
 }

@@ -19,7 +19,7 @@ public static class ReplacedVlans
             if (observed.Link(name) is { Alias: not Ownership.VlanAlias })
                 continue;
             var managed = desired.Parents.GetValueOrDefault(name);
-            var link = managed?.Link ?? ParentRules.ResolveByName(name.Value, observed, LinkType.Default).Link;
+            var link = managed?.Link ?? ParentRules.ResolveByName(name.Value, observed, type: null).Link;
             if (link is not { Made: ParentKind.Vlan } || link.Name != name)
                 continue;
             desired = desired with

@@ -24,6 +24,6 @@ internal static class NetworkDifferences
 
     private static string? GetOption(NetworkSpec spec, string name) =>
         NetworkOptions.Find(name) is { } option && option != NetworkOptions.ParentAt
-            ? option.GetValue(spec.Options)
+            ? option.GetActiveValue(spec.Options)
             : spec.Options.GetValueOrDefault(name);
 }

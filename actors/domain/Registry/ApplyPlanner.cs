@@ -163,14 +163,20 @@ public sealed class ApplyPlanner
             return;
         }
 
-        spec = spec with { WantsDefaultSubnet = spec.WantsDefaultSubnet && definition.Ipv4 };
+        spec = NatDefinition.WithDefaults(spec) with
+        {
+            WantsDefaultSubnet = spec.WantsDefaultSubnet && definition.Ipv4,
+        };
         if (!Reserve(id, spec, _state))
             return;
         var blank = spec with { Subnets = [], Options = spec.Options.Clear(), Labels = spec.Labels.Clear() };
         ImmutableArray<SpecChange> settings =
         [
             .. DescribeDefaultSubnets(definition),
-            .. SpecChange.Between(blank, spec).Select(change => change with { Before = null }),
+            .. SpecChange
+                .Between(blank, spec)
+                .Where(change => change.After is not null)
+                .Select(change => change with { Before = null }),
             .. spec.Internal ? [new("internal", null, "true", default)] : Array.Empty<SpecChange>(),
         ];
         _steps.Add(

@@ -56,7 +56,7 @@ public static class BindRules
             .Where(o => gap?.Options.Any(weaker => weaker.Key == o.Key) != true)
             .Where(o => o.Key != NetworkOptions.Parent.Key || o.Value != link) // Such as the link of 'auto'.
             .Select(o => $"-o {o.Key}={o.Value}")
-            .Concat(requested.Internal && !spec.IsIsolated ? ["--internal"] : [])
+            .Concat(requested.Internal && !spec.IsIsolated && !spec.Internal ? ["--internal"] : [])
             .ToList();
         if (conflicting.Count > 0)
         {
@@ -99,13 +99,17 @@ public static class BindRules
         );
         return new(
             WaitsForName: naming == RuntimeNaming.Later
-                && requested is { HasDefaultPools: true, Internal: false }
-                && NetworkOptions.Parent.GetValue(requested.Options).Length > 0
+                && requested.HasDefaultPools
+                && SpansHosts(requested)
                 && !replacesUnnamed,
             MayReplaceRemoved: naming != RuntimeNaming.Chosen && bound.Exists(n => n.Binding!.IsRemoved),
             MayShare: naming != RuntimeNaming.Chosen && overlapping.Count == 0 // A host binds a network only once.
         );
     }
+
+    private static bool SpansHosts(RuntimeNetwork network) =>
+        NetworkOptions.Nat.IsEnabled(network.Options)
+        || (!network.Internal && NetworkOptions.Parent.GetValue(network.Options).Length > 0);
 
     private static bool OptionMatches(
         string name,
@@ -115,7 +119,7 @@ public static class BindRules
     {
         if (NetworkOptions.Find(name) is not { } option || option == NetworkOptions.ParentAt)
             return requested[name] == existing.GetValueOrDefault(name);
-        return option.GetValue(requested) == option.GetValue(existing);
+        return option.IsSatisfied(requested, existing);
     }
 
     /// <summary>Finds the network whose runtime network has this pool in place of one of its subnets.</summary>

@@ -110,7 +110,7 @@ public static class CniPlanner
             .AddRange(CompareRanges(definition, network));
         if (network.Name == definition.Name)
             return differences;
-        if (differences.IsEmpty && network.IsIsolated)
+        if (differences.IsEmpty && (network.IsIsolated || network.Internal))
             differences = [new(RefusalCodes.NetworkDiffers, $"network {network.Name} is isolated. Change the subnet.")];
         return
         [
@@ -164,7 +164,12 @@ public static class CniPlanner
             var option in new[] { NetworkOptions.Mode, NetworkOptions.Flag, MacvlanOptions.Link, MacvlanOptions.Mode }
         )
         {
-            if (isOwn && option.GetRawValue(request.Options) is { } value && value != option.GetValue(network.Options))
+            var value = option.GetRawValue(request.Options);
+            if (
+                isOwn
+                && value is not null
+                && option.GetActiveValue(request.Options) != option.GetActiveValue(network.Options)
+            )
                 options = options.Add(option.Key, value);
         }
 
@@ -179,8 +184,6 @@ public static class CniPlanner
             options = options.Add(PolicyOption.Option.Key, PolicyOption.GetValue(definition.Spec));
         if (isOwn && definition.Spec.IsEncrypted && !network.IsEncrypted)
             options = options.Add(EncryptionOption.Option.Key, "on");
-        if (isOwn && definition.Spec.HasOnlyNat && network is { HasHairpin: true, HasOnlyNat: false })
-            options = options.SetItem(NetworkOptions.Nat.Key, CniConventions.OnlyNat);
         var added = definition
             .Subnets.Where(s => !definition.IsCovered(s, network))
             .SelectMany(s => GetSubnetsToAdd(definition, s, network, networks))

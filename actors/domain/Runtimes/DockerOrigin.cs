@@ -100,11 +100,18 @@ public static class DockerOrigin
     /// Returns whether the network had this definition before it was updated. Prefixes are not compared.
     /// </summary>
     public static bool HadDefinition(NetworkSpec existing, NetworkSpec requested) =>
-        IsUpdated(existing) && existing.Labels[DefinitionLabel] == GetFingerprint(requested);
+        IsUpdated(existing)
+        && NatDefinition
+            .GetStoredForms(requested.Options)
+            .Any(form => existing.Labels[DefinitionLabel] == GetFingerprint(requested with { Options = form }));
 
     /// <summary>Returns whether the network had exactly these options before it was updated.</summary>
     public static bool HadOptions(NetworkSpec existing, ImmutableSortedDictionary<string, string> options) =>
-        existing.Labels.GetValueOrDefault(DefinitionLabel)?.Split('-')[0] == GetFingerprint(options);
+        IsUpdated(existing)
+        && NatDefinition
+            .GetStoredForms(options)
+            .Select(GetFingerprint)
+            .Contains(existing.Labels[DefinitionLabel].Split('-')[0]);
 
     private static string GetFingerprint(NetworkSpec spec)
     {
@@ -116,10 +123,12 @@ public static class DockerOrigin
     private static string GetFingerprint(ImmutableSortedDictionary<string, string> options) =>
         Hash(options.Remove(NetworkOptions.Gateway.Key).Select(o => DescribeOption(o.Key, options)));
 
+    /// <summary>Distinguishes the spellings of NAT, because the fingerprints that version 1.2 stored do.</summary>
     private static string DescribeOption(string name, ImmutableSortedDictionary<string, string> options) =>
-        NetworkOptions.Find(name) is { } option && option != NetworkOptions.ParentAt
+        name == NetworkOptions.Nat.Key ? $"{name}={NatDefinition.GetSpelling(options)}"
+        : NetworkOptions.Find(name) is { } option && option != NetworkOptions.ParentAt
             ? $"{option.Key}={option.GetValue(options)}"
-            : $"{name}={options[name]}";
+        : $"{name}={options[name]}";
 
     /// <summary>Describes the settings of a subnet that differ from the defaults.</summary>
     private static IEnumerable<string> DescribeAddressing(SubnetSpec subnet, IpvlanMode mode)

@@ -28,9 +28,8 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
         var (addresses, refusals) = EndpointRequestReader.ReadAddresses(Addresses);
         if (!refusals.IsEmpty)
             return new Refused(refusals);
-        var type = context.ExpectedNetworks.Find(Network)?.LinkType
-            ?? (Expected is null ? LinkType.Default : NetworkSpecReader.ReadLinkType(Expected.Definition.Options));
-        if (await CheckHost(type, context) is { } unfit)
+        var options = context.ExpectedNetworks.Find(Network)?.Options ?? Expected?.Definition.Options;
+        if (await CheckHost(options, context) is { } unfit)
             return unfit;
 
         if (context.ExpectedNetworks.Find(Network) is not { } spec)
@@ -51,13 +50,21 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
         NetworkRequest definition,
         CommandContext context
     ) =>
-        await CheckHost(NetworkSpecReader.ReadLinkType(definition.Options), context) is { } refused
+        await CheckHost(definition.Options, context) is { } refused
             ? refused
             : await context.NetworkCreation.Check(definition);
 
-    private static async Task<Refusal?> CheckHost(LinkType type, CommandContext context) =>
+    /// <param name="options">The network's options, or null if it is unknown.</param>
+    private static async Task<Refusal?> CheckHost(
+        ImmutableSortedDictionary<string, string>? options,
+        CommandContext context
+    ) =>
         context.Models.AllocationRefusal
-        ?? (await context.Kernel.FindLinkProblem(type) is { } problem ? new(RefusalCodes.KernelLacks, problem) : null);
+        ?? (
+            options is not null && await context.Kernel.FindLinkProblem(options) is { } problem
+                ? new(RefusalCodes.KernelLacks, problem)
+                : null
+        );
 
     private static Result<NetworkReply> CheckAttached(
         NetworkId id,

@@ -135,7 +135,11 @@ internal sealed class CreateNetworkHandler(CommandContext context)
 
         var avoid = spec.WantsDefaultSubnet ? context.GetLocalPrefixes(kernel) : [];
         var granted = await AskRegistry(
-            new(context.Now(), id, spec, avoid) { Pools = context.Node.Pools, Compared = compared }
+            new(context.Now(), id, NatDefinition.WithDefaults(spec), avoid)
+            {
+                Pools = context.Node.Pools,
+                Compared = compared,
+            }
         );
         if (
             granted.Refusal is { Code: RefusalCodes.NetworkDiffers }
@@ -269,7 +273,9 @@ internal sealed class CreateNetworkHandler(CommandContext context)
     private static ImmutableArray<Refusal> CheckParent(NetworkRequest request, ObservedKernel kernel)
     {
         var parent = request.Options.GetValueOrDefault("parent");
-        var isOnHost = !request.Internal && request.Options.GetValueOrDefault("parent_in") != "container";
+        var type = NetworkSpecReader.ReadParentLinkType(request.Options);
+        var isOnHost =
+            (!request.Internal || type is null) && request.Options.GetValueOrDefault("parent_in") != "container";
         if (
             !isOnHost
             || parent is null or "lo"
@@ -279,7 +285,6 @@ internal sealed class CreateNetworkHandler(CommandContext context)
         {
             return []; // No named parent, or option validation has already rejected it.
         }
-        var type = NetworkSpecReader.ReadLinkType(request.Options);
         return ParentRules.ResolveByName(parent, kernel, type) is (_, { } refusal) ? [refusal] : [];
     }
 

@@ -66,7 +66,7 @@ public sealed record ListNetworkHostsCommand(string Network) : ReaderCommand<Net
     {
         var hosts = node.ReadModels.Catalogue.Current.Hosts.Values.Select(h => h.Name).Append(node.HostName);
         var warnings = NetworkEditor.FindUnknownHosts(spec, hosts);
-        var missing = node.ReadModels.Features.Current.GetLinkProblem(spec.LinkType)
+        var missing = node.ReadModels.Features.Current.GetLinkProblem(spec.Options)
             ?? node.ReadModels.UnsupportedFilters.Current.GetValueOrDefault(id);
         if (missing is not null)
             warnings = warnings.Add($"no container can join the network on host {node.HostName}. {missing}");

@@ -8,10 +8,10 @@ internal static class ParentCheck
     /// <summary>Returns why a network's first link would fail or change the mode of other links, or null.</summary>
     public static async Task<Refusal?> Run(NetlinkWorkerPool netlink, ParentLink parent, NetworkSpec spec)
     {
-        if (parent.Made is not (ParentKind.Given or ParentKind.Vlan))
+        if (parent.Made is not (ParentKind.Given or ParentKind.Vlan) || spec.ParentLinkType is not { } type)
             return null;
-        return spec.LinkType.SharedMode is { } mode && await netlink.FindModeConflict(parent.Name, mode) is { } foreign
+        return type.SharedMode is { } mode && await netlink.FindModeConflict(parent.Name, mode) is { } foreign
             ? new(RefusalCodes.ParentInUse, foreign.DescribeConflict(parent.Name, mode))
-            : (await netlink.FindObstacle(parent.Name, spec.LinkType))?.ToRefusal();
+            : (await netlink.FindObstacle(parent.Name, type))?.ToRefusal();
     }
 }

@@ -144,19 +144,14 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
         return command.IsDryRun ? reply : await ApplyHere(granted.Value with { Network = id }, reply);
     }
 
-    /// <summary>Explains a refusal that may concern the mode, if the caller changed it only by switching NAT.</summary>
+    /// <summary>Explains a refusal that may concern the mode if the caller changed it by turning NAT off.</summary>
     private static Refusal ExplainNatChange(Refusal refusal, NetworkSpec current, NetworkSpec next)
     {
-        var isSwitched = (current.HasNat, current.HasFullNat) != (next.HasNat, next.HasFullNat);
-        if (!isSwitched || current.Mode == next.Mode || next is { HasHairpin: true, HasFullNat: false })
+        if (!current.HasNat || next.HasNat || next.Mode != IpvlanMode.L2)
             return refusal;
-        var note = next.HasNat
-            ? $"Turning NAT on also changes the mode to {NetworkOptions.Mode.GetValue(next.Options)}."
-            : "Turning NAT off also changes the mode, unless you add "
-                + $"'-o ipvlan_mode={NetworkOptions.Mode.GetValue(current.Options)}'.";
         return refusal with
         {
-            Text = $"{refusal.Text} {note} NAT can be changed only while the network has no endpoints.",
+            Text = $"{refusal.Text} Turning NAT off selects L2 mode, unless you add '-o ipvlan_mode=l3'.",
         };
     }
 
@@ -208,7 +203,7 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
         var auto = context.Services.GetAutoParent(next, context.Node.HostName, context.Node.Fabric, kernel);
         var (parent, refusal) = AttachRules.Check(id, next, context.Node.HostName, auto, view, kernel);
         var changesUse =
-            current.LinkType.SharedMode != next.LinkType.SharedMode
+            (current.HasNat, current.LinkType.SharedMode) != (next.HasNat, next.LinkType.SharedMode)
             || UpdateImpact.ChangesParent(current, next, context.Node.HostName);
         return parent is not null && changesUse ? await ParentCheck.Run(context.Kernel, parent, next) : refusal;
     }

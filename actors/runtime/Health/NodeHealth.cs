@@ -27,7 +27,7 @@ public static class NodeHealth
     /// <summary>Returns the kernel features that this host's networks lack.</summary>
     public static IEnumerable<HealthCondition> CheckKernel(KernelFeatures features, HostView view) =>
         features
-            .GetProblems(view.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>())
+            .GetProblems(view.Networks.Values.Select(n => (n.Spec!, n.Parent)))
             .Select(problem => HealthCondition.Error(HealthCodes.Kernel, problem, "") with { Check = "kernel" });
 
     /// <summary>Returns <c>fenced</c> (address allocation is suspended), <c>degraded</c> or <c>ready</c>.</summary>

@@ -90,15 +90,15 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
     }
 
     /// <summary>
-    /// Returns why the kernel cannot create links of a type, or null. Probing creates links, so it is repeated only
-    /// while that type is missing.
+    /// Returns why the kernel cannot create a network's links, or null. Probing creates links, so it is repeated only
+    /// while their type is missing.
     /// </summary>
-    public async Task<string?> FindLinkProblem(LinkType type)
+    public async Task<string?> FindLinkProblem(ImmutableSortedDictionary<string, string> options)
     {
-        if (_features is { } cached && cached.GetLinkProblem(type) is null)
+        if (_features is { } cached && cached.GetLinkProblem(options) is null)
             return null;
         var found = _features = await deleteWorkers[0].Ask<KernelFeatures>(new ProbeKernel(), RequestTimeout);
-        return found.GetLinkProblem(type);
+        return found.GetLinkProblem(options);
     }
 
     public Task<OpsApplied> Apply(ImmutableArray<KernelOp> ops) =>

@@ -36,8 +36,11 @@ public sealed record NetworkServices(
     {
         if (ParentSelector.Parse(spec.Parents.ForHost(hostName)) is not { Subnet: null })
             return null;
-        var address = spec.Labels.ContainsKey(ClusterLink.Label) ? fabric.LocalVtep?.Address : null;
-        return ClusterLink.Find(address, kernel)?.Name ?? DefaultLink();
+        var address = fabric.LocalVtep?.Address;
+        var preferred = spec.Labels.ContainsKey(ClusterLink.Label) ? address : null;
+        return ClusterLink.Find(preferred, kernel, spec.ParentLinkType)?.Name
+            ?? DefaultLink()
+            ?? (spec.HasNat ? ClusterLink.FindWithoutDefaultRoute(address, kernel) : null);
     }
 
     /// <summary>Applies one network's journaled state to the kernel.</summary>

@@ -132,7 +132,7 @@ public static class StateItems
     {
         if (models.AttachFailures.Current.TryGetValue(id, out var reason))
             return ("degraded", reason.Text);
-        if (models.Features.Current.GetLinkProblem(models.GetSpec(id)?.LinkType ?? LinkType.Default) is { } missing)
+        if (models.GetSpec(id) is { } spec && models.Features.Current.GetLinkProblem(spec.Options) is { } missing)
             return ("degraded", missing);
         if (models.UnsupportedFilters.Current.TryGetValue(id, out var unsupported))
             return ("degraded", unsupported);

@@ -26,8 +26,7 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
 
     /// <summary>Whether to probe the kernel again, because a missing module may have been installed.</summary>
     private bool IsKernelSuspect =>
-        !Models.Reported.Get(HealthCodes.Kernel).IsEmpty
-        || !KernelChecks.IsSufficient(Models.Features.Current, Models.View.Current);
+        !Models.Reported.Get(HealthCodes.Kernel).IsEmpty || Models.Features.Current != KernelFeatures.Complete;
 
     public void Start(JobRunner jobs, TimeSpan? interval = null)
     {

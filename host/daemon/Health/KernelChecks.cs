@@ -8,13 +8,7 @@ namespace IpvlanActors.Daemon.Health;
 internal static class KernelChecks
 {
     public static IEnumerable<HealthCondition> CheckLinkTypes(KernelFeatures features, HostView view) =>
-        NodeHealth
-            .CheckKernel(features, view)
-            .DefaultIfEmpty(
-                CheckResult.Passed(
-                    $"{(features.Problems.IsEmpty ? "ipvlan, 802.1q and dummy" : "macvlan")} links are supported"
-                )
-            );
+        NodeHealth.CheckKernel(features, view).DefaultIfEmpty(CheckResult.Passed(Describe(features)));
 
     public static IEnumerable<HealthCondition> CheckPacketSocket(KernelFeatures features)
     {
@@ -57,5 +51,22 @@ internal static class KernelChecks
     {
         using var kernel = new LinuxKernel();
         return kernel.Observe([]);
+    }
+
+    private static string Describe(KernelFeatures features)
+    {
+        (string Kind, string? Problem)[] types =
+        [
+            ("ipvlan", features.IpvlanProblem),
+            ("macvlan", features.MacvlanProblem),
+            ("veth", features.VethProblem),
+            ("802.1q", features.VlanProblem),
+            ("dummy", features.DummyProblem),
+        ];
+        var kinds = types.ToLookup(t => t.Problem is null, t => t.Kind);
+        return $"supported links: {string.Join(", ", kinds[true])}"
+            + (
+                kinds[false].Any() ? $". Missing, but not needed by any network: {string.Join(", ", kinds[false])}" : ""
+            );
     }
 }

@@ -27,11 +27,21 @@ internal readonly record struct LinkChange(
 internal static class LinkRequests
 {
     /// <param name="index">The index to assign, so that later requests in the batch can refer to the link.</param>
-    public static void CreateDummy(ref NetlinkWriter writer, uint sequence, int index, LinkName name)
+    public static void CreateDummy(ref NetlinkWriter writer, uint sequence, int index, LinkName name) =>
+        Create(ref writer, sequence, index, name, "dummy"u8);
+
+    /// <summary>Creates a link with the default settings of its kind.</summary>
+    public static void Create(
+        ref NetlinkWriter writer,
+        uint sequence,
+        int index,
+        LinkName name,
+        scoped ReadOnlySpan<byte> kind
+    )
     {
         BeginCreate(ref writer, sequence, index, name);
         var info = writer.Open(IfLink.IFLA_LINKINFO);
-        writer.Bytes(IfLink.IFLA_INFO_KIND, "dummy"u8);
+        writer.Bytes(IfLink.IFLA_INFO_KIND, kind);
         writer.Close(info);
         writer.End();
     }

@@ -44,7 +44,7 @@ internal static class KernelProbe
                     ? " Run as root, or with CAP_NET_ADMIN and CAP_SYS_ADMIN."
                     : "";
             var problem = $"Failed to detect kernel features: {e.Fault.Text}.{hint}";
-            return new(problem, problem, problem, problem);
+            return new(problem, problem, problem, problem) { VethProblem = problem };
         }
     }
 
@@ -61,16 +61,22 @@ internal static class KernelProbe
         );
         var ipvlan = CreateSlave('0', new LinkType.Ipvlan(IpvlanMode.L3, IpvlanFlag.Bridge), parent);
         var macvlan = CreateSlave('1', new LinkType.Macvlan(MacvlanMode.Bridge), 0); // The types cannot share a parent.
-        var macvlanProblem = GetProblem(macvlan, 0, "macvlan", "macvlan", "networks with link=macvlan do not work");
+        var macvlanProblem = GetProblem(macvlan, 0, "macvlan", "macvlan", "NAT and link=macvlan do not work");
+        var veth = socket.Execute(
+            (ref writer, sequence) => LinkRequests.Create(ref writer, sequence, 0, LinkName.Parse("probe2"), "veth"u8)
+        );
         var consequence = macvlanProblem is null
-            ? "containers can be connected only to networks with '-o link=macvlan'"
+            ? "containers can be connected only to networks with '-o nat=on' or '-o link=macvlan'"
             : "containers cannot be connected";
         return new(
             GetProblem(ipvlan, parent, "ipvlan", "ipvlan", consequence),
             macvlanProblem,
             GetProblem(vlan, parent, "802.1q", "8021q", "VLAN parents such as eth0.10 cannot be created"),
-            GetProblem(dummy, 1, "dummy", "dummy", "internal and parentless networks cannot be created")
-        );
+            GetProblem(dummy, 1, "dummy", "dummy", "isolated networks without NAT cannot be created")
+        )
+        {
+            VethProblem = GetProblem(veth, 1, "veth", "veth", "NAT does not work"),
+        };
 
         NetlinkFailure? CreateSlave(char digit, LinkType type, int parentIndex)
         {

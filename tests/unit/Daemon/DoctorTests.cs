@@ -218,14 +218,11 @@ public sealed class DoctorTests : DoctorTestBase
     }
 
     [Fact]
-    public void Missing_ipvlan_support_is_an_error_with_a_fix()
+    public void Missing_ipvlan_support_is_an_error_once_a_network_needs_it()
     {
-        AssertNamedFinding(
-            KernelChecks.CheckLinkTypes(KernelFeatures.Complete with { IpvlanProblem = "modprobe ipvlan" }, Scene.View),
-            "kernel",
-            "error",
-            "modprobe ipvlan"
-        );
+        var features = KernelFeatures.Complete with { IpvlanProblem = "modprobe ipvlan" };
+        AssertFinding(KernelChecks.CheckLinkTypes(features, HostView.Empty), "ok", "not needed by any network: ipvlan");
+        AssertNamedFinding(KernelChecks.CheckLinkTypes(features, Scene.View), "kernel", "error", "modprobe ipvlan");
         AssertFinding(KernelChecks.CheckLinkTypes(KernelFeatures.Complete, Scene.View), "ok", "802.1q");
     }
 

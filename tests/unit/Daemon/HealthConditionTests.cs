@@ -188,17 +188,19 @@ public sealed class HealthConditionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Missing_kernel_feature_is_reported_until_it_becomes_available()
+    public async Task Missing_kernel_feature_is_reported_while_a_network_needs_it()
     {
         const string Problem = "no ipvlan: modprobe ipvlan";
         var features = KernelFeatures.Complete with { IpvlanProblem = Problem };
         await using var jobs = new JobRunner(_daemon.Node);
         new HealthMonitor(_daemon, () => Volatile.Read(ref features)).Start(jobs, TimeSpan.FromMilliseconds(10));
-        await Eventually.True(() => NodeProblems.List(Models).Count(p => p == Problem) == 1, "it is reported");
+        await Eventually.True(() => Models.Features.Current == features, "the kernel is probed");
+        Assert.DoesNotContain(HealthCodes.Kernel, Codes);
         var created = await _node.AssertSuccess<NetworkReply>(
             TestNode.BuildCreate("lan", "10.1.0.0/24", ("parent", "eth0"))
         );
         Assert.Equal([$"no container can join the network on host h1. {Problem}"], created.Warnings.ToList());
+        Assert.Single(NodeProblems.List(Models), p => p == Problem);
         Assert.Equal(("degraded", Problem), StateItems.GetNetworkState(created.Network, Models));
 
         Volatile.Write(ref features, KernelFeatures.Complete);

@@ -114,15 +114,19 @@ public sealed class MacvlanRuleTests
     }
 
     [Fact]
-    public void Missing_ipvlan_is_a_problem_unless_every_network_uses_macvlan()
+    public void Missing_module_is_a_problem_only_for_a_network_that_needs_it()
     {
-        var features = KernelFeatures.Complete with { IpvlanProblem = "no ipvlan" };
-        var (macvlan, ipvlan) = (Read("link=macvlan").Spec!, Read("link=ipvlan").Spec!);
+        var features = new KernelFeatures("no ipvlan", null, "no vlan", "no dummy");
+        var (macvlan, ipvlan, nat) = (Read("link=macvlan").Spec!, Read("link=ipvlan").Spec!, Read("nat=on").Spec!);
+        var eth0 = ParentLink.Given(LinkName.Parse("eth0"));
 
-        Assert.Equal(["no ipvlan"], features.GetProblems([]));
-        Assert.Equal(["no ipvlan"], features.GetProblems([macvlan, ipvlan]));
-        Assert.Empty(features.GetProblems([macvlan]));
-        Assert.Equal(["no macvlan"], (features with { MacvlanProblem = "no macvlan" }).GetProblems([macvlan]));
+        Assert.Empty(features.GetProblems([]));
+        Assert.Empty(features.GetProblems([(macvlan, eth0), (nat, eth0)]));
+        Assert.Equal(["no ipvlan"], features.GetProblems([(macvlan, eth0), (ipvlan, eth0)]));
+        Assert.Equal(["no vlan"], features.GetProblems([(nat, eth0 with { Made = ParentKind.Vlan })]));
+        Assert.Equal(["no dummy"], features.GetProblems([(macvlan, eth0 with { Made = ParentKind.Dummy })]));
+        Assert.Equal(["no veth"], (features with { VethProblem = "no veth" }).GetProblems([(nat, eth0)]));
+        Assert.Equal(["no ipvlan", "no macvlan"], (features with { MacvlanProblem = "no macvlan" }).GetProblems([]));
     }
 
     private static (NetworkSpec? Spec, ImmutableArray<Domain.Deciding.Refusal> Refusals) Read(string options) =>

@@ -166,7 +166,7 @@ internal sealed class DeferredNetworks(
     {
         var options = (docker.Options ?? []).ToImmutableSortedDictionary(StringComparer.Ordinal);
         var project = docker.GetLabel("com.docker.compose.project");
-        return CreateCommand(docker.Id!, [.. docker.Subnets], options) with
+        return CreateCommand(docker.Id!, new([.. docker.Subnets], options, docker.Internal)) with
         {
             Name = docker.Name,
             Project = project,
@@ -176,19 +176,16 @@ internal sealed class DeferredNetworks(
     }
 
     /// <summary>Returns the command that checks the definition.</summary>
-    public static BindDefaultSubnetCommand CreateCommand(
-        string dockerId,
-        ImmutableArray<Prefix> pools,
-        ImmutableSortedDictionary<string, string> options
-    )
+    public static BindDefaultSubnetCommand CreateCommand(string dockerId, RuntimeNetwork network)
     {
         var id = NetworkDriver.ToNetworkId(dockerId);
         var request = new NetworkRequest
         {
             Name = DockerOrigin.GenerateName(id),
-            Subnets = [.. pools.Select(p => p.ToString())],
-            Ipv4 = pools.Any(p => p.Family == IpFamily.V4),
-            Options = options,
+            Subnets = [.. network.Pools.Select(p => p.ToString())],
+            Ipv4 = network.Pools.Any(p => p.Family == IpFamily.V4),
+            Internal = network.Internal,
+            Options = network.Options,
         };
         return new(request, id, dockerId);
     }

@@ -83,6 +83,6 @@ internal sealed record DockerFacts(HostView View, Catalogue Catalogue)
     private IEnumerable<NetworkId> GetPublishedUnbound() =>
         Unbound.Select(n => n.Network).Where(Catalogue.Networks.ContainsKey);
 
-    private static (string Policy, bool IsEncrypted, bool HasOnlyNat) GetProtection(HostNetworkState network) =>
-        (PolicyOption.GetValue(network.Spec), network.Spec?.IsEncrypted == true, network.Spec?.HasOnlyNat == true);
+    private static (string Policy, bool IsEncrypted) GetProtection(HostNetworkState network) =>
+        (PolicyOption.GetValue(network.Spec), network.Spec?.IsEncrypted == true);
 }

@@ -186,7 +186,7 @@ internal sealed class NetworkDriver(
 
     private async Task Defer(string id, RuntimeNetwork requested)
     {
-        await commands.SendOrThrow(DeferredNetworks.CreateCommand(id, requested.Pools, requested.Options));
+        await commands.SendOrThrow(DeferredNetworks.CreateCommand(id, requested));
         deferred!.Add(id, requested.Pools);
     }
 

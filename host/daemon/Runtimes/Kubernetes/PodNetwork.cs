@@ -10,7 +10,7 @@ internal sealed class PodNetwork(EnrolmentService enrolment, KubernetesApi api, 
     public const string Name = "pods";
 
     /// <summary>Tells this network from one of the same name that an operator's CNI configuration created.</summary>
-    private const string Label = "ipvland.kubernetes";
+    private const string Label = NatDefinition.PodNetworkLabel;
 
     /// <summary>The next hop of a failed host is dead for some seconds before the host is unreachable.</summary>
     private static readonly TimeSpan MismatchDelay = TimeSpan.FromSeconds(15);
@@ -61,6 +61,11 @@ internal sealed class PodNetwork(EnrolmentService enrolment, KubernetesApi api, 
         var isOurs = spec.Labels.ContainsKey(Label);
         var options = settings
             .PodOptions.Except(spec.Options)
+            .Where(o =>
+                NetworkOptions.Find(o.Key) is not { } option
+                || option == NetworkOptions.ParentAt
+                || option.GetActiveValue(settings.PodOptions) != option.GetActiveValue(spec.Options)
+            )
             .Where(o => o.Key != NetworkOptions.Parent.Key || o.Value != ParentChoice.Auto) // Any parent will do.
             .Where(o => isOurs || o.Key == EncryptionOption.Option.Key || o.Key == PolicyOption.Option.Key);
         return (isOurs ? settings.PodSubnets.Except(spec.Subnets.Select(s => s.Prefix.ToString())) : []).Concat(
