@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Nat;
+
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>
@@ -28,7 +30,13 @@ public sealed class AddressScopes(PolicyInput input)
 
     /// <summary>The ranges of the scope, which still include the containers in L2 networks.</summary>
     private List<AddressRange> Outside =>
-        field ??= Except(PolicyCompiler.Everything, GetSubnets(HasOwnSubnets).Append(LinkLocal));
+        field ??= [
+            .. Except(PolicyCompiler.Everything, GetSubnets(HasOwnSubnets).Append(LinkLocal)),
+            .. input
+                .Networks.All.Values.SelectMany(GetGateways)
+                .Where(a => !a.IsLinkLocal)
+                .Select(AddressRange.FromAddress),
+        ];
 
     /// <inheritdoc cref="Outside"/>
     private List<AddressRange> Internet =>
@@ -46,6 +54,14 @@ public sealed class AddressScopes(PolicyInput input)
 
     /// <summary>Returns whether no other machine shares a network's subnets, as one may in L2 mode.</summary>
     public static bool HasOwnSubnets(NetworkSpec spec) => spec.IsRouted || spec.IsIsolated;
+
+    /// <summary>Returns the addresses that the host has on the private link of a NAT network.</summary>
+    internal static IEnumerable<Ip> GetGateways(NetworkSpec? spec) =>
+        spec is { HasNat: true } ? spec.Subnets.Select(PrivateLink.GetGateway) : [];
+
+    /// <summary>Returns a network's subnets without the addresses of the host.</summary>
+    internal static IEnumerable<AddressRange> GetContainerRanges(NetworkSpec spec) =>
+        Except(spec.Subnets.Select(s => s.Prefix), GetGateways(spec).Select(Prefix.Single));
 
     /// <summary>Returns the scopes that contain all of these addresses, the narrowest first.</summary>
     public IEnumerable<Selector> Match(Prefix addresses) =>
@@ -74,7 +90,10 @@ public sealed class AddressScopes(PolicyInput input)
     internal PeerSet GetClusterAddresses(IpFamily family, PeerIndex index)
     {
         return new(
-            AddressSet.Create(family, GetSubnets(spec => !IsListed(spec)).Select(AddressRange.FromPrefix)),
+            AddressSet.Create(
+                family,
+                input.Networks.All.Values.Where(s => !IsListed(s)).SelectMany(GetContainerRanges)
+            ),
             index.GetGroup(GetNetworks(IsListed).Select(SelectAll))
         );
 

@@ -36,6 +36,9 @@ public sealed class DenialResolver(PolicyCompiler compiler, AddressEvidence evid
     /// <summary>The addresses of containers whose holder could not be found so far.</summary>
     public IEnumerable<Ip> Vacated => _vacated.Distinct();
 
+    private HashSet<Ip> Gateways =>
+        field ??= [.. compiler.Input.Networks.All.Values.SelectMany(AddressScopes.GetGateways)];
+
     private Dictionary<EndpointId, DirectoryEntry> Endpoints =>
         field ??= compiler
             .Input.Endpoints.Where(e => e.IsJoined)
@@ -186,7 +189,7 @@ public sealed class DenialResolver(PolicyCompiler compiler, AddressEvidence evid
             case [_, ..] several:
                 var names = string.Join(" or ", several.Take(MaxNamed).Select(e => e.Selector));
                 return plain with { Note = $"{address} belonged to {names} at that time", IsUnsafe = true };
-            case [] when current is not null || evidence.IsInBlock(address):
+            case [] when current is not null || (evidence.IsInBlock(address) && !Gateways.Contains(address)):
                 _vacated.Add(address);
                 return plain with { Note = $"no known container had {address} at that time", IsUnsafe = true };
             default:

@@ -33,6 +33,10 @@ public sealed class DesiredFilters(PolicyCompiler compiler)
         ) with
         {
             AuditsSources = !IsGuarded(network, view, FilterVerdict.Deny),
+            Gateways = [.. AddressScopes.GetGateways(spec)],
+            DirectSubnets = spec is { HasNat: true, LinkType.IsPrivate: false }
+                ? [.. spec.Subnets.Select(s => s.Prefix)]
+                : [],
         };
         return (
             new(endpoint.Network, endpoint.Endpoint, sandbox, filter)
@@ -57,7 +61,11 @@ public sealed class DesiredFilters(PolicyCompiler compiler)
 
     /// <summary>Returns the host's filters for the containers of other hosts that would admit its clients.</summary>
     public IEnumerable<EndpointFilter> ForOtherHosts() =>
-        compiler.FindRemoteCandidates().Select(ForOtherHost).OfType<EndpointFilter>();
+        compiler
+            .FindRemoteCandidates()
+            .Select(ForOtherHost)
+            .OfType<EndpointFilter>()
+            .Concat(compiler.CompileForUnknownContainers());
 
     /// <summary>Returns one of <see cref="ForOtherHosts"/>, or null if the endpoint has none.</summary>
     public EndpointFilter? ForOtherHost(DirectoryEntry endpoint) =>
@@ -79,27 +87,32 @@ public sealed class DesiredFilters(PolicyCompiler compiler)
             : null;
 
     /// <summary>
-    /// An open network needs filters too if its containers could otherwise get around a rule: by forging an address on
-    /// the same parent, by reusing the address of a container that a rule names, or by masquerading as the host.
+    /// An open network needs filters too if its containers could otherwise get around a rule: by forging an address, by
+    /// reusing the address of a container that a rule names, or by masquerading as the host.
     /// </summary>
     /// <param name="verdict">The least strict verdict of the networks to consider.</param>
     private bool IsGuarded(HostNetworkState network, HostView view, FilterVerdict verdict)
     {
-        var (spec, networks) = (network.Spec!, compiler.Input.Networks.Restricted);
-        var restricted = networks.Values.Where(n => PolicyNetworks.GetVerdict(n) >= verdict);
+        var (spec, rules) = (network.Spec!, compiler.Input.Rules);
+        var restricted = compiler.Input.Networks.Restricted.Where(n => PolicyNetworks.GetVerdict(n.Value) >= verdict);
+        var enforced = restricted.Select(n => n.Key).Concat(compiler.PodNetworks);
         return !spec.Parents.InContainer
             && (
-                IsRestricted(network)
-                || view.GetNetworksOnParent(network).Any(IsRestricted)
-                || (
-                    restricted.Any()
-                    && compiler.GetNames(network.Network).Any(compiler.Input.Rules.NetworksWithMembers.Contains)
-                )
-                || (spec.HasNat && restricted.Any(n => n.HasHostAccess))
+                enforced.Contains(network.Network)
+                || CanForge()
+                || (restricted.Any() && compiler.GetNames(network.Network).Any(rules.NetworksWithMembers.Contains))
+                || (spec.HasNat && restricted.Any(n => n.Value.HasHostAccess))
             );
 
-        bool IsRestricted(HostNetworkState other) =>
-            PolicyNetworks.GetVerdict(networks.GetValueOrDefault(other.Network)) >= verdict
-            || compiler.IsPodNetwork(other.Network);
+        // The host forwards a NAT container's packets only if their source is in that container's network.
+        bool CanForge() =>
+            spec.HasNat
+                ? enforced.Any() && spec.Subnets.Any(s => rules.SelectsPartOf(s.Prefix))
+                : enforced.Any(id => view.Networks.GetValueOrDefault(id) is { } other && SharesParent(other));
+
+        bool SharesParent(HostNetworkState other) =>
+            other.Spec is { HasNat: true }
+                ? other.Parent is { } parent && parent.Name == network.Parent?.Name
+                : view.GetNetworksOnParent(network).Any(n => n.Network == other.Network);
     }
 }

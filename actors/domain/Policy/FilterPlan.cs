@@ -106,7 +106,7 @@ public sealed class FilterPlan
                 UpdateRemote(new(entry.Host, entry.Endpoint, entry));
         }
 
-        return _remoteList ??= [.. _remote.Values];
+        return _remoteList ??= [.. _remote.Values, .. Compiler.CompileForUnknownContainers()];
     }
 
     /// <summary>Stops following the groups of earlier rules. Call it once every endpoint has been requested.</summary>

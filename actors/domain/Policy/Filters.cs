@@ -65,6 +65,18 @@ public sealed record EndpointFilter(EndpointId Endpoint, ValueList<AddressFilter
     /// <summary>Whether the host's table checks only the connections that it masquerades to the endpoint.</summary>
     public bool ChecksOnlyMasqueraded { get; init; }
 
+    /// <summary>
+    /// Whether the filter belongs to no endpoint, and denies masqueraded connections to those addresses in its prefixes
+    /// that have no filter on the host.
+    /// </summary>
+    public bool IsFallback { get; init; }
+
+    /// <summary>The host's addresses on a private link, which has no other router. Empty without NAT.</summary>
+    public ValueList<Ip> Gateways { get; init; }
+
+    /// <summary>The subnets that a container behind its host can reach without passing that host.</summary>
+    public ValueList<Prefix> DirectSubnets { get; init; }
+
     /// <summary>Whether packets from other source addresses pass. They are recorded either way.</summary>
     public bool AuditsSources { get; init; }
 
@@ -115,6 +127,7 @@ public sealed record HostFilter(ValueList<EndpointFilter> Endpoints, bool KeepsO
 }
 
 /// <summary>A closed container whose packets the host drops, because it may start before it has filters.</summary>
+/// <param name="Parent">The parent of the container's link.</param>
 public sealed record Quarantine(EndpointId Endpoint, LinkName Parent, ValueList<Prefix> Addresses)
 {
     /// <summary>The name of an inet and a netdev table on the host.</summary>

@@ -27,7 +27,7 @@ public sealed partial class PolicyCompiler
             Translated =
                 !isBehindHost ? []
                 : endpoint.Names.Pod.Length > 0 ? Everything
-                : [.. input.HostAddresses.Select(Prefix.Single)],
+                : [.. GetHostAddresses(endpoint).Select(Prefix.Single)],
         };
 
         DirectionFilter CompileFor(IpFamily family)

@@ -80,7 +80,7 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
 
     private PodGrants Pods => field ??= new(index, [.. PodNetworks]);
 
-    private IEnumerable<NetworkId> PodNetworks => input.Workloads.IsActive ? _networks[input.Workloads.Network] : [];
+    internal IEnumerable<NetworkId> PodNetworks => input.Workloads.IsActive ? _networks[input.Workloads.Network] : [];
 
     public IEnumerable<string> GetNames(NetworkId network) => _names[network];
 
@@ -133,10 +133,7 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
     /// <summary>Returns the verdict that the filters at both ends reach together, and the reason for it.</summary>
     public PolicyFinding Explain(FlowEnd source, FlowEnd target, PortRange port)
     {
-        var targets = GetSelectors(target).ToHashSet();
-        var rule = GetSelectors(source)
-            .SelectMany(selector => input.Rules.ByFrom[selector])
-            .FirstOrDefault(r => targets.Contains(r.To.Text) && r.Ports!.Value.Contains(port));
+        var rule = FindRules(source, target).FirstOrDefault(r => r.Ports!.Value.Contains(port));
         var (outbound, inbound) = (Evaluate(source, target, port, false), Evaluate(target, source, port, true));
         var stricter =
             (inbound.Verdict, inbound.IsRestricted).CompareTo((outbound.Verdict, outbound.IsRestricted)) >= 0
@@ -144,6 +141,14 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
                 : outbound;
         return stricter with { Rule = rule };
     }
+
+    /// <summary>Returns whether a rule allows some connection from one endpoint to another.</summary>
+    public bool HasRule(DirectoryEntry source, DirectoryEntry target) =>
+        GetOwnAddresses(source)
+            .Any(from =>
+                GetOwnAddresses(target)
+                    .Any(to => from.Family == to.Family && FindRules(new(from, source), new(to, target)).Any())
+            );
 
     /// <summary>Returns the selector that a new rule should use for one end of a connection.</summary>
     public Selector Suggest(FlowEnd end)
@@ -179,6 +184,12 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
     /// <summary>Omits link-local addresses, which identify nothing beyond their link.</summary>
     private static IEnumerable<Ip> GetOwnAddresses(DirectoryEntry endpoint) =>
         endpoint.AllAddresses.Select(a => a.Address).Where(a => !(a.IsV6 && a.IsLinkLocal));
+
+    private IEnumerable<AllowRule> FindRules(FlowEnd source, FlowEnd target)
+    {
+        var targets = GetSelectors(target).ToHashSet();
+        return GetSelectors(source).SelectMany(s => input.Rules.ByFrom[s]).Where(r => targets.Contains(r.To.Text));
+    }
 
     private PolicyFinding Evaluate(FlowEnd own, FlowEnd peer, PortRange port, bool isInbound)
     {
@@ -261,20 +272,26 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
         }
     }
 
+    /// <summary>Returns the addresses at which an endpoint sees the local host.</summary>
+    private IEnumerable<Ip> GetHostAddresses(DirectoryEntry endpoint) =>
+        input.HostAddresses.Concat(AddressScopes.GetGateways(input.Networks.All.GetValueOrDefault(endpoint.Network)));
+
     /// <summary>
-    /// Admits the local host. Behind a host, the outbound set only checks replies. Those to a published port come from
-    /// the host's address, and those to a Kubernetes Service from any address outside the network.
+    /// Admits the local host. Behind a host, the outbound set leaves the destinations that the host may translate to
+    /// the host's table: its own addresses, and for a pod every address outside the network, which can be a Service.
     /// </summary>
     private IEnumerable<AddressRange> GetImplicitPeers(DirectoryEntry endpoint, bool isInbound, FilterPlace place)
     {
-        var host = input.HostAddresses.Select(AddressRange.FromAddress);
+        var host = GetHostAddresses(endpoint).Select(AddressRange.FromAddress);
         return (isInbound, place) switch
         {
             (true, FilterPlace.Host) => host.Append(AddressRange.FromPrefix(Loopback)),
             (true, not FilterPlace.RemoteContainer) => host,
-            (false, FilterPlace.ContainerBehindHost) when endpoint.Names.Pod.Length > 0 => Everything.SelectMany(all =>
-                AddressRange.Except(all, input.Networks.All[endpoint.Network].Subnets.Select(s => s.Prefix))
-            ),
+            (false, FilterPlace.ContainerBehindHost) when endpoint.Names.Pod.Length > 0 => Everything
+                .SelectMany(all =>
+                    AddressRange.Except(all, input.Networks.All[endpoint.Network].Subnets.Select(s => s.Prefix))
+                )
+                .Concat(host),
             (false, FilterPlace.ContainerBehindHost) => host,
             _ => [],
         };
@@ -309,9 +326,9 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
     {
         var all = input.Networks.All;
         var bySubnets = members.ToLookup(m => m.Member is null && AddressScopes.HasOwnSubnets(all[m.Network]));
-        var subnets = bySubnets[true].SelectMany(m => all[m.Network].Subnets, (_, subnet) => subnet.Prefix);
+        var subnets = bySubnets[true].SelectMany(m => AddressScopes.GetContainerRanges(all[m.Network]));
         return new(
-            AddressSet.Create(family, prefixes.Concat(subnets).Select(AddressRange.FromPrefix)),
+            AddressSet.Create(family, prefixes.Select(AddressRange.FromPrefix).Concat(subnets)),
             index.GetGroup(bySubnets[false].Select(m => PeerQuery.Joined(m.Network, m.Member)))
         );
     }

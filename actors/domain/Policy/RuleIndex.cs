@@ -37,6 +37,10 @@ public sealed class RuleIndex
     internal static List<string> GetIdentities(DirectoryEntry endpoint, IEnumerable<string> networkNames) =>
         [.. networkNames.SelectMany(n => Selector.GetMembers(endpoint).Select(m => $"{n}/{m}").Prepend(n))];
 
+    /// <summary>Returns whether a rule selects some of a subnet's addresses, but not all.</summary>
+    internal bool SelectsPartOf(Prefix subnet) =>
+        _prefixes.Any(s => s.Prefix != subnet && subnet.Contains(s.Prefix!.Value));
+
     /// <summary>Returns the text of the selectors that match all of these addresses.</summary>
     internal IEnumerable<string> Match(Prefix addresses) =>
         _prefixes.Where(s => s.Prefix!.Value.Contains(addresses)).Append(Selector.Any).Select(s => s.Text);

@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Nat;
+
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>Explains why a rule has no effect at present, or allows more than is probably intended.</summary>
@@ -24,7 +26,14 @@ public sealed class RuleNotes(PolicyCompiler compiler)
         ];
 
     public IReadOnlyList<string> Find(AllowRule rule) =>
-        [.. FindIneffective(rule).Append(FindExcess(rule)).Append(FindHiddenClients(rule)).OfType<string>().Distinct()];
+        [
+            .. FindIneffective(rule)
+                .Append(FindIsolation(rule))
+                .Append(FindExcess(rule))
+                .Append(FindHiddenClients(rule))
+                .OfType<string>()
+                .Distinct(),
+        ];
 
     private static string DescribeUnknown(Selector selector)
     {
@@ -63,6 +72,19 @@ public sealed class RuleNotes(PolicyCompiler compiler)
             .Where(s => s.Member is not null && !Identities.Contains(s.Text))
             .Select(s => $"no container matches {s} at present");
     }
+
+    /// <summary>A rule lifts the isolation of a NAT network only if that network is closed.</summary>
+    private string? FindIsolation(AllowRule rule) =>
+        (FindSpec(rule.From), FindSpec(rule.To)) is ({ Internal: false } from, { HasNat: true, Internal: false } to)
+        && !NatReach.Allows(from, to)
+            ? $"network {rule.To.Network} is isolated and not closed, so {rule.From} reaches only its published ports. "
+                + $"Add {rule.From.Network} to its nat_allow, or close it"
+            : null;
+
+    private NetworkSpec? FindSpec(Selector selector) =>
+        selector.Network is { } name
+            ? _networks[name].Select(id => compiler.Input.Networks.All[id]).FirstOrDefault()
+            : null;
 
     /// <summary>A host cannot check its clients against the container behind another host's port.</summary>
     private string? FindHiddenClients(AllowRule rule) =>

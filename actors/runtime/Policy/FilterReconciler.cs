@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Directory;
@@ -315,7 +316,9 @@ internal sealed partial class FilterReconciler : IDisposable
         _installed[id] = next with { Result = result, Written = Now };
         _awaited.Remove(id);
         var isUnprotected = result.Fault is null ? !result.HasSandbox : _quarantines.Contains(id);
-        var parent = _plan.View.Networks.GetValueOrDefault(container.Network)?.Parent?.Name;
+        var parent = container.HasNat
+            ? PrivateLink.GetEndName(container.Network)
+            : _plan.View.Networks.GetValueOrDefault(container.Network)?.Parent?.Name;
         _quarantines.Set(
             id,
             isUnprotected && container.Sandbox.Inode == 0 ? Quarantine.For(container.Filter, parent) : null

@@ -10,6 +10,9 @@ public sealed class FilterStep(PolicyState policy, IActorRef filters) : Reconcil
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
+    /// <summary>The closed NAT networks of the last run, or null before the first.</summary>
+    private HashSet<NetworkId>? _closed;
+
     /// <summary>Starts the actor and returns its step.</summary>
     /// <param name="openTables">Called only if there is a policy.</param>
     public static FilterStep Start(FeatureContext context, Func<IFilterTables> openTables)
@@ -19,13 +22,22 @@ public sealed class FilterStep(PolicyState policy, IActorRef filters) : Reconcil
         return new(policy, context.StartWorker(Props.Create<FilterActor>(context.Node, openTables), "filters"));
     }
 
-    public override Task Plan(ReconcilePlan plan)
+    /// <summary>Waits for the filters of a newly closed NAT network, because the run lifts its isolation.</summary>
+    public override async Task Plan(ReconcilePlan plan)
     {
         if (plan.Observed.Tables.Contains(HostFilter.Table))
             filters.Tell(new HostTableFound(), ActorRefs.NoSender);
         if (plan.Observed.Tables.Contains(Quarantine.Table))
             filters.Tell(new QuarantineFound(), ActorRefs.NoSender);
-        return Task.CompletedTask;
+        var closed = plan
+            .View.Networks.Values.Where(n =>
+                n.Spec is { HasNat: true } && PolicyOption.GetValue(n.Spec) == PolicyOption.Closed
+            )
+            .Select(n => n.Network)
+            .ToHashSet();
+        if (_closed is not null && !closed.IsSubsetOf(_closed))
+            await Sync();
+        _closed = closed;
     }
 
     public override Task<KernelFault?> Prepare(EndpointId endpoint) =>

@@ -13,14 +13,14 @@ internal static class PolicyConditions
         if (
             workloads.Policies.Any(p => p.Egress is not null)
             && models.FindNetworksByName(workloads.Network) is [var id, ..]
-            && models.GetSpec(id) is { Mode: IpvlanMode.L3S } spec
+            && models.GetSpec(id) is { LinkType.UsesHostHooks: true } spec
         )
         {
             yield return HealthCondition.Error(
                 HealthCodes.PolicyUnenforced,
                 $"network {spec.Name} is in L3S mode, where the egress rules of NetworkPolicies do not apply between "
                     + "pods on the same node",
-                "Re-create the network with ipvlan_mode=l3 and ipvlan_flag=vepa."
+                "Re-create the network with nat=on and ipvlan_flag=vepa."
             );
         }
     }

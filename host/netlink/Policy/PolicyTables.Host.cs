@@ -56,18 +56,21 @@ internal sealed partial class PolicyTables
 
         // The first endpoint with an address gets it.
         var addresses = parts.SelectMany(part => part.Addresses).OrderBy(a => a.Filter.IsDelegated).ToList();
-        foreach (var family in addresses.GroupBy(a => a.Filter.Local.Family))
+        var fallbacks = host.Endpoints.Where(e => e.IsFallback).SelectMany(e => e.Addresses).ToList();
+        List<AddressFilter> filters = [.. addresses.Select(a => a.Filter), .. fallbacks];
+        foreach (var family in filters.Select(f => f.Local.Family).Distinct())
         {
-            table.Sets[GetSelfSet(family.Key)] = new(NftSetKind.Keys, family.Key, [.. family.Select(a => a.Self)])
+            var own = addresses.Where(a => a.Filter.Local.Family == family).Select(a => a.Self);
+            table.Sets[GetSelfSet(family)] = new(NftSetKind.Keys, family, [.. own])
             {
                 Fields = RecordFields.Addresses,
                 KeepsOthers = true,
             };
         }
 
-        AddVerdicts(table, [.. addresses.Select(a => a.Filter)], isOnHost: true);
-        if (addresses.Exists(a => a.Masqueraded is not null))
-            AddMasqueradeHooks(table, addresses);
+        AddVerdicts(table, filters, isOnHost: true);
+        if (fallbacks.Count > 0 || addresses.Exists(a => a.Masqueraded is not null))
+            AddMasqueradeHooks(table, addresses, fallbacks);
         if (addresses.Exists(a => a.To is not null))
             AddHostHooks(table, addresses);
         return table;
@@ -79,7 +82,7 @@ internal sealed partial class PolicyTables
         var addresses =
             from address in endpoint.Addresses.Index()
             let filter = address.Item
-            where filter.Local.IsSingle
+            where filter.Local.IsSingle && !endpoint.IsFallback
             select new HostAddress(
                 filter,
                 $"{endpoint.Endpoint.Value}_{address.Index}_v{GetVersion(filter.Local.Family)}"
@@ -99,6 +102,10 @@ internal sealed partial class PolicyTables
         List<NftRule> input = [_rule.HasBits(NFT_CT_STATE, Related).Accept()];
         List<NftRule> output = [.. input];
         List<NftRule> forward = [.. input];
+
+        // A NAT container resolves its gateway from its own address.
+        input.Add(IsIcmp6(_rule.Family(IpFamily.V6), NeighbourSolicitation).Accept());
+        input.Add(IsIcmp6(_rule.Family(IpFamily.V6), NeighbourAdvertisement).Accept());
         foreach (var family in Families)
         {
             var to = AddMap(table, "to", family, addresses, a => a.To);
@@ -109,14 +116,9 @@ internal sealed partial class PolicyTables
             input.AddRange(fromOtherHolders);
             forward.AddRange(fromOtherHolders);
 
-            // The link of host_access is a sibling, so its packets skip the output hook. Those on lo have passed it.
+            // Packets from a private link or the link of host_access skip the output hook. Those on lo have passed it.
             input.Add(_rule.MetaNot(NFT_META_IIF, LoopbackIndex).Dispatch(family, isSource: true, from));
             forward.Add(_rule.Dispatch(family, isSource: true, from));
-
-            // Check a local client of a published port before masquerading gives it the host's address.
-            output.Add(
-                _rule.HasBits(NFT_CT_STATUS, IPS_DST_NAT).Direction(IP_CT_DIR_ORIGINAL).Dispatch(family, false, to)
-            );
         }
 
         table.Chains["input"] = new(input, new(NF_INET_LOCAL_IN, 0));

@@ -19,13 +19,14 @@ internal sealed partial class PolicyTables
     /// <summary>
     /// Adds the base chains. They ignore connections without source NAT, of which the host may see only one direction.
     /// </summary>
-    private void AddMasqueradeHooks(NftTable table, List<HostAddress> addresses)
+    /// <param name="fallbacks">The subnets in which an address without a filter is denied.</param>
+    private void AddMasqueradeHooks(NftTable table, List<HostAddress> addresses, List<AddressFilter> fallbacks)
     {
         var maps = Families.ToDictionary(f => f, f => AddMap(table, "masqueraded", f, addresses, a => a.Masqueraded));
-        table.Chains["masqueraded_requests"] = CreateChain(IP_CT_DIR_ORIGINAL, AfterSourceNat);
-        table.Chains["masqueraded_replies"] = CreateChain(IP_CT_DIR_REPLY, BeforeSourceNat);
+        table.Chains["masqueraded_requests"] = CreateChain(IP_CT_DIR_ORIGINAL, AfterSourceNat, DenyUnknown(fallbacks));
+        table.Chains["masqueraded_replies"] = CreateChain(IP_CT_DIR_REPLY, BeforeSourceNat, []);
 
-        NftChain CreateChain(byte direction, int priority) =>
+        NftChain CreateChain(byte direction, int priority, IEnumerable<NftRule> last) =>
             new(
                 [
                     _rule.HasBits(NFT_CT_STATE, Related).Accept(),
@@ -35,9 +36,23 @@ internal sealed partial class PolicyTables
                             .Direction(direction)
                             .Dispatch(family, isSource: direction == IP_CT_DIR_REPLY, maps[family])
                     ),
+                    .. last,
                 ],
                 new(NF_INET_POST_ROUTING, priority)
             );
+    }
+
+    private IEnumerable<NftRule> DenyUnknown(List<AddressFilter> fallbacks)
+    {
+        foreach (var subnet in fallbacks.Select(f => f.Local))
+        {
+            yield return IsSelf(IsRequestTo(subnet), subnet.Family, AddressField.Destination, AddressField.Destination)
+                .Accept();
+            yield return IsRequestTo(subnet).Goto(DenyChain);
+        }
+
+        RuleBuilder IsRequestTo(Prefix subnet) =>
+            _rule.HasBits(NFT_CT_STATUS, IPS_SRC_NAT).Direction(IP_CT_DIR_ORIGINAL).Address(subnet, isSource: false);
     }
 
     /// <summary>Adds the chain for both directions of the masqueraded connections to an address.</summary>

@@ -24,8 +24,10 @@ internal sealed partial class PolicyTables
             ];
             inet.Chains[$"receive_{endpoint.Value}"] = new(rules, new(NF_INET_PRE_ROUTING, QuarantinePriority));
             inet.Chains[$"send_{endpoint.Value}"] = new(rules, new(NF_INET_POST_ROUTING, QuarantinePriority));
+
+            // A macvlan link sends to its siblings through this hook of the parent.
             netdev.Chains[$"receive_{endpoint.Value}"] = new(
-                [.. addresses.Select(a => DropFrames(a, isSource: false))],
+                [.. addresses.SelectMany(_ => directions, DropFrames)],
                 new(NF_NETDEV_INGRESS, QuarantinePriority, parent)
             );
             netdev.Chains[$"send_{endpoint.Value}"] = new(

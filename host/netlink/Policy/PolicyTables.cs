@@ -26,13 +26,25 @@ internal sealed partial class PolicyTables
     private const uint Related = 1 << 2;
 
     private const byte Igmp = 2;
+    private const byte RouterAdvertisement = 134;
+    private const byte NeighbourSolicitation = 135;
     private const byte NeighbourAdvertisement = 136;
+    private const uint NeighbourTargetOffset = 8;
     private const uint EtherTypeOffset = 12;
     private const uint ArpSenderOffset = 14;
 
     private static readonly IpFamily[] Families = [IpFamily.V4, IpFamily.V6];
     private static readonly Prefix Multicast = Prefix.Parse("224.0.0.0/4");
-    private static readonly Prefix[] LinkSources = [Prefix.Parse("fe80::/10"), Prefix.Parse("::/128")];
+    private static readonly Prefix LinkLocal = Prefix.Parse("fe80::/10");
+    private static readonly Prefix[] LinkSources = [LinkLocal, Prefix.Parse("::/128")];
+
+    /// <summary>The destinations that every container on a link receives.</summary>
+    private static readonly Prefix[] Flooded =
+    [
+        Multicast,
+        Prefix.Parse("255.255.255.255/32"),
+        Prefix.Parse("ff00::/8"),
+    ];
 
     private static readonly byte[] LoopbackIndex = BitConverter.GetBytes(1);
 
@@ -59,11 +71,24 @@ internal sealed partial class PolicyTables
             [.. Dispatch(filter, part.To, link, isReceived: true, generation)],
             new(NF_INET_PRE_ROUTING, ReceivePriority)
         );
-        var send = new NftHook(NF_INET_POST_ROUTING, SendPriority);
-        if (filtersOutbound)
-            table.Chains["send"] = new([.. Dispatch(filter, part.From, link, isReceived: false, generation)], send);
-        else if (link is { } device && filter.Addresses.Any(a => a.Outbound.Default == FilterVerdict.Deny))
-            table.Chains["send"] = new([.. DenyLinkSources(device)], send);
+        var sent = Dispatch(filter, part.From, link, isReceived: false, generation);
+        List<NftRule> send = filtersOutbound ? [.. sent] : [];
+        if (!filtersOutbound && !filter.DirectSubnets.IsEmpty)
+        {
+            table.Chains["direct"] = new([.. sent]);
+            send.AddRange(
+                filter.DirectSubnets.Concat(Flooded).Select(to => _rule.Address(to, isSource: false).Jump("direct"))
+            );
+        }
+
+        if (
+            !filtersOutbound
+            && link is { } device
+            && filter.Addresses.Any(a => a.Outbound.Default == FilterVerdict.Deny)
+        )
+            send.AddRange(DenyLinkSources(device));
+        if (send.Count > 0)
+            table.Chains["send"] = new(send, new(NF_INET_POST_ROUTING, SendPriority));
         if (generation == 0)
             return table;
 
@@ -82,7 +107,22 @@ internal sealed partial class PolicyTables
     /// </summary>
     public NftTable ForLink(EndpointFilter filter, ObservedLink link)
     {
-        var rules = new List<NftRule>();
+        var (table, rules) = (new NftTable(), new List<NftRule>());
+        if (!filter.Gateways.IsEmpty && !filter.AuditsSources)
+        {
+            // A valid source address does not keep a container from advertising a sibling's, or itself as a router.
+            var targets = filter.Addresses.Select(a => a.Local).Where(p => p.Family == IpFamily.V6).Append(LinkLocal);
+            var gateways = filter.Gateways.Where(g => g.IsV6).Select(Prefix.Single).ToList();
+            table.Chains["advertisements"] = new([
+                .. gateways.Select(gateway => Advertises(gateway).Drop()),
+                .. targets.Select(target => Advertises(target).Return()),
+                _rule.Drop(),
+            ]);
+            rules.Add(IsIcmp6(IpFrame(IpFamily.V6), NeighbourAdvertisement).Jump("advertisements"));
+            rules.Add(IsIcmp6(IpFrame(IpFamily.V6), RouterAdvertisement).Drop());
+            rules.AddRange(gateways.Where(LinkLocal.Overlaps).Select(gateway => From(gateway).Drop()));
+        }
+
         foreach (var source in filter.Addresses.Select(a => a.Local).Concat(LinkSources))
         {
             // A packet without a route comes from a packet socket, and so has bypassed the rules.
@@ -90,10 +130,9 @@ internal sealed partial class PolicyTables
             if (source.Family == IpFamily.V4)
                 rules.Add(Frame(0x08, 0x06).Address(ArpSenderOffset, source).Accept());
             else if (filter.IsClosed && !LinkSources.Contains(source))
-                rules.Add(IsAnnouncement(From(source)).Accept());
+                rules.Add(IsIcmp6(From(source), NeighbourAdvertisement).Accept());
         }
 
-        var table = new NftTable();
         foreach (var family in filter.Addresses.Select(a => a.Local.Family).Distinct())
         {
             // A packet that gets here from an own address came from a packet socket, and needs no rule.
@@ -127,10 +166,12 @@ internal sealed partial class PolicyTables
         RuleBuilder Frame(params byte[] type) =>
             _rule.Meta(NFT_META_PROTOCOL, type).Payload(NFT_PAYLOAD_LL_HEADER, EtherTypeOffset, type);
 
-        static RuleBuilder IsAnnouncement(RuleBuilder rule) =>
-            rule.Meta(NFT_META_L4PROTO, PortRange.Icmp6)
-                .Payload(NFT_PAYLOAD_TRANSPORT_HEADER, 0, NeighbourAdvertisement);
+        RuleBuilder Advertises(Prefix target) =>
+            _rule.Address(NeighbourTargetOffset, target, NFT_PAYLOAD_TRANSPORT_HEADER);
     }
+
+    private static RuleBuilder IsIcmp6(RuleBuilder rule, byte type) =>
+        rule.Meta(NFT_META_L4PROTO, PortRange.Icmp6).Payload(NFT_PAYLOAD_TRANSPORT_HEADER, 0, type);
 
     private static int GetVersion(IpFamily family) => family == IpFamily.V4 ? 4 : 6;
 
@@ -138,7 +179,8 @@ internal sealed partial class PolicyTables
     {
         var table = new NftTable();
         AddVerdicts(table, filter.Addresses, isOnHost: false);
-        return new(table, AddChecks(isReceived: true), filtersOutbound ? AddChecks(isReceived: false) : []);
+        var checksSent = filtersOutbound || !filter.DirectSubnets.IsEmpty;
+        return new(table, AddChecks(isReceived: true), checksSent ? AddChecks(isReceived: false) : []);
 
         List<string> AddChecks(bool isReceived) =>
             [.. filter.Addresses.Select(address => AddCheck(table, address, isReceived, isOnHost: false))];

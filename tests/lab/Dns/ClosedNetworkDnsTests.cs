@@ -97,6 +97,21 @@ public sealed class ClosedNetworkDnsTests : IAsyncLifetime
             (await Host.Ctl.Status()).Conditions.Where(c => c.Code == "policy-unenforced").Select(c => c.Text);
     }
 
+    [DnsCaptureFact(Dockerd.Program, Dockerd.Client, Dockerd.Containerd)]
+    [Trait("run", "full")]
+    public async Task Container_that_has_only_internal_networks_resolves_no_external_name()
+    {
+        await Start("--internal");
+        Assert.Single(await Resolve("web"));
+        await Dig("web", $"{Secret} {Secret} +tcp");
+
+        await Docker.RunChecked("network create -d ipvland --ipam-driver ipvland --subnet 10.8.0.0/24 -o nat=on front");
+        await Docker.RunChecked("network connect front web");
+
+        Assert.Equal([ExternalAddress], await Resolve(ExternalName));
+        await AssertSecretHasNotLeft();
+    }
+
     /// <summary>Starts the host, and the container <c>web</c> in the network <c>shop</c>.</summary>
     private async Task Start(string options)
     {

@@ -117,6 +117,23 @@ public sealed class DnsTests(ThreeHostCluster cluster) : ClusterTestBase<ThreeHo
         );
     }
 
+    [DnsCaptureFact]
+    [Trait("run", "full")]
+    public async Task NAT_network_has_names_by_default_and_hides_them_from_other_networks()
+    {
+        var (web, _) = await CreateShop("-o nat=on --subnet 10.7.0.0/24");
+        await Cluster.CreateNetwork("--subnet 10.8.0.0/24 -o nat=on blog");
+        var other = await H1.RunContainer("blog");
+        var address = Assert.Single(await web.Resolve("192.0.2.53", "db"));
+        Assert.Single(await other.Namespace.Resolve("192.0.2.53", other.Name));
+        Assert.Matches("status: NXDOMAIN", await other.Namespace.Dig(Local, Db));
+
+        await H1.Ctl.RunChecked("network update -o nat_allow=blog shop");
+
+        Assert.Equal([address], await other.Namespace.Resolve(Local, Db));
+        Assert.Matches("status: NXDOMAIN", await web.Dig(Local, $"{other.Name}.blog.ipvland.internal"));
+    }
+
     [DnsFact]
     [Trait("run", "full")]
     public async Task Listener_follows_the_dns_option_of_a_network_that_has_containers()

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Tests.Lab.Support;
 using IpvlanActors.Tests.Lab.TwoRacks;
@@ -21,8 +20,9 @@ public sealed class Ipv6TunnelPodTests(Ipv6PodNetworkFixture cluster)
 /// <summary>Tests host/manual/kubernetes-traffic.md. Rules like kube-proxy's stand in for Services.</summary>
 public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLifetime
 {
-    private const string L3S = """{ "mode": "l3s", "flag": "bridge" }""";
+    private const string L3S = """{ "mode": "l3s", "flag": "bridge", "nat": false }""";
 
+    private static readonly string[] Gateway = ["10.244.0.1", "fd00:244::1"];
     private static readonly string[] H1 = ["10.1.0.1", "fd01::1"];
     private static readonly string[] H2 = ["10.1.0.2", "fd01::2"];
     private static readonly string[] H3 = ["10.2.0.3", "fd02::3"];
@@ -34,11 +34,34 @@ public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLife
     public Task DisposeAsync() => cluster.ClearPods();
 
     [NatFact]
-    public Task Node_without_pods_reaches_pods_in_both_racks() => AssertNodesReach("{}");
+    public async Task Node_without_pods_reaches_pods_in_both_racks_and_another_machine_does_not()
+    {
+        var (webhook, machine) = (await cluster.AddPod(cluster.H1), cluster.Routers[0]);
+        foreach (var (node, addresses) in new[] { (cluster.H1, Gateway), (cluster.H2, H2), (cluster.H3, H3) })
+        {
+            await WaitUntilReachable(node.Namespace, webhook);
+            await AssertSource(addresses, node.Namespace, webhook.Addresses);
+        }
+
+        await machine.Ip([.. webhook.Addresses.Zip(H1, (pod, node) => $"route add {pod} via {node}")]);
+        foreach (var address in webhook.Addresses)
+            Assert.False(await machine.PingOnce(address), address);
+        await cluster.H1.Ctl.RunChecked($"network update -o nat_allow={string.Join(',', Outside)} pods");
+        await AssertSource(Outside, machine, webhook.Addresses);
+        await machine.Ip([.. webhook.Addresses.Select(pod => $"route del {pod}")]);
+    }
 
     [NatFact]
     [Trait("run", "full")]
-    public Task Node_without_pods_reaches_L3S_pods() => AssertNodesReach(L3S);
+    public async Task Service_reaches_a_sibling_in_a_network_without_vepa()
+    {
+        const string Direct = """{ "mode": "l3s", "flag": "bridge" }""";
+        var (client, server) = (await cluster.AddPod(cluster.H1, Direct), await cluster.AddPod(cluster.H1, Direct));
+        await AddService(cluster.H1, server);
+        await WaitUntilReachable(client.Namespace, server);
+        await AssertSource(Gateway, client.Namespace, ClusterIp);
+        await Nft(cluster.H1.Namespace, "delete table inet proxy");
+    }
 
     [NatFact]
     public async Task Services_keep_the_clients_address_and_a_pods_own_rules_see_all_traffic()
@@ -69,8 +92,8 @@ public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLife
         await AssertSource(H3, cluster.H3.Namespace, ClusterIp, 15006);
         await AssertSource(Outside, cluster.Routers[0], H1, 8080);
         await AssertSource(clients[0].Pod.Addresses, clients[0].Pod.Namespace, H1, 8080);
-        await AssertSource(H1, server.Namespace, H1, 8080);
-        await AssertSeenAs(H1[0], cluster.H1.Namespace.Path, "127.0.0.1:8080");
+        await AssertSource(Gateway, server.Namespace, H1, 8080);
+        await AssertSeenAs(Gateway[0], cluster.H1.Namespace.Path, "127.0.0.1:8080");
         using (new AddressEcho(cluster.Routers[0].Path))
         {
             await AssertSource(H1, server.Namespace, Outside);
@@ -189,7 +212,9 @@ public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLife
             );
         }
 
-        var natLink = CreateNatLink.GetName(LinkName.Parse("eth0"));
+        var natLink = (await cluster.H3.Namespace.Snapshot())
+            .Links.Single(l => l.Name.StartsWith(PrivateLink.GatewayPrefix, StringComparison.Ordinal))
+            .Name;
         foreach (var damage in new[] { "tc qdisc del dev eth0 clsact", $"ip link del {natLink}" })
         {
             (await cluster.H3.Namespace.Run(damage.Split(' '))).EnsureSuccess();
@@ -201,16 +226,6 @@ public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLife
         await cluster.H3.Daemon.Start();
         await cluster.WaitUntilSettled();
         await Nft(cluster.H3.Namespace, "delete table inet proxy");
-    }
-
-    private async Task AssertNodesReach(string configuration)
-    {
-        var webhook = await cluster.AddPod(cluster.H1, configuration);
-        foreach (var (node, addresses) in new[] { (cluster.H2, H2), (cluster.H3, H3) })
-        {
-            await WaitUntilReachable(node.Namespace, webhook);
-            await AssertSource(addresses, node.Namespace, webhook.Addresses);
-        }
     }
 
     /// <summary>Asserts that a pod can masquerade a container of its own, as Docker in Docker does.</summary>
@@ -241,9 +256,16 @@ public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLife
     private static Task AddService(LabHost node, Pod server) =>
         Nft(
             node.Namespace,
-            "table inet proxy { chain out { type nat hook output priority -100; "
-                + $"ip daddr {ClusterIp[0]} dnat ip to {server.Addresses[0]}; "
-                + $"ip6 daddr {ClusterIp[1]} dnat ip6 to {server.Addresses[1]}; }}; }}"
+            $$"""
+            table inet proxy {
+              chain services {
+                ip daddr {{ClusterIp[0]}} dnat ip to {{server.Addresses[0]}}
+                ip6 daddr {{ClusterIp[1]}} dnat ip6 to {{server.Addresses[1]}}
+              }
+              chain pods { type nat hook prerouting priority -100; jump services; }
+              chain node { type nat hook output priority -100; jump services; }
+            }
+            """
         );
 
     private static async Task Nft(Netns netns, string rules) => (await netns.Run("nft", rules)).EnsureSuccess();

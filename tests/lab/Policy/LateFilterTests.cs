@@ -21,10 +21,23 @@ public sealed class LateFilterTests(DockerHostFixture fixture) : DockerHostTestB
         await StartLate("--subnet=10.77.0.0/24 -o ipvlan_mode=l3");
     }
 
-    private async Task StartLate(string options)
+    [DockerFact]
+    [Trait("run", "full")]
+    public Task NAT_container_that_starts_before_its_filters_is_cut_off_from_its_siblings_too() =>
+        StartLate("--subnet=10.78.0.0/24 -o nat=on -o dns=off", hasSibling: true);
+
+    private async Task StartLate(string options, bool hasSibling = false)
     {
         await Host.Daemon.Restart(); // The warning of an earlier test lasts for minutes.
         await Docker.RunChecked($"network create -d ipvland {options} -o parent=eth0 -o policy=closed shop");
+        if (hasSibling)
+        {
+            // The sibling's own filters must not be what stops the packets.
+            await Docker.RunChecked("run -d --net=shop --ip=10.78.0.99 --name=db --stop-signal=KILL alpine sleep 1d");
+            await Host.Ctl.RunChecked("policy allow shop shop icmp");
+            await Host.Daemon.Restart();
+        }
+
         var id = await Docker.RunChecked("create --net=shop --name=web --stop-signal=KILL -i alpine /bin/sh");
         var hostnameFile = $"{(await Docker.Get("/info"))!["DockerRootDir"]}/containers/{id}/hostname";
 
@@ -44,6 +57,13 @@ public sealed class LateFilterTests(DockerHostFixture fixture) : DockerHostTestB
                 Assert.Equal(received, await CountPings(Router.Run("cat", "/proc/net/snmp")));
                 var address = await Docker.RunChecked("inspect -f {{.NetworkSettings.Networks.shop.IPAddress}} web");
                 Assert.False(await Router.PingOnce(address));
+                if (hasSibling)
+                {
+                    Assert.False(await Docker.CanPing("web", "10.78.0.99", seconds: 0));
+                    Assert.False(await Docker.CanPing("db", address, seconds: 0));
+                    Assert.Equal(0, await CountPings(Docker.Run("exec db cat /proc/net/snmp")));
+                }
+
                 Assert.Equal(0, await CountPings(Docker.Run("exec web cat /proc/net/snmp")));
             });
         }
@@ -52,7 +72,7 @@ public sealed class LateFilterTests(DockerHostFixture fixture) : DockerHostTestB
             await Docker.SetContainerdSuspended(false);
         }
 
-        var endpoint = Assert.Single(await Host.Ctl.Endpoints());
+        var endpoint = Assert.Single(await Host.Ctl.Endpoints(), e => !e.Addresses.Contains("10.78.0.99/24"));
         await Eventually.Holds(
             async () => Assert.Matches($"endpoint ({endpoint.Name}|web) ", Assert.Single(await GetWarnings())),
             20,
@@ -64,6 +84,11 @@ public sealed class LateFilterTests(DockerHostFixture fixture) : DockerHostTestB
         await Host.Ctl.RunChecked($"policy allow shop/web {Gateway}");
         Assert.True(await Docker.CanPing("web", Gateway));
         await Host.Ctl.RunChecked($"policy rm shop/web {Gateway}");
+        if (hasSibling)
+        {
+            Assert.True(await Docker.CanPing("web", "10.78.0.99"));
+            await Host.Ctl.RunChecked("policy rm shop shop");
+        }
     }
 
     /// <summary>Returns the number of echo requests that a namespace has received.</summary>

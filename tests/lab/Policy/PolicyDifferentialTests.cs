@@ -20,6 +20,9 @@ public sealed class PolicyDifferentialTests(ThreeHostCluster cluster) : IClassFi
 {
     internal const string PodOptions = "-o nat=on -o ipvlan_mode=l3 -o ipvlan_flag=vepa";
 
+    private const string IsolatedOptions = "-o nat=on";
+    private const string MachineAddresses = "10.0.0.100,fd00::100";
+
     private static int Steps => GetSetting("IPVLAND_STEPS", 4);
 
     [NatFact]
@@ -32,10 +35,11 @@ public sealed class PolicyDifferentialTests(ThreeHostCluster cluster) : IClassFi
     public Task Random_rules_hold_in_L3S_mode() => CheckRules(cluster, "-o ipvlan_mode=l3s", 3, Steps);
 
     [NatFact]
-    public Task Random_rules_hold_with_NAT() => CheckRules(cluster, "-o nat=on", 4, Steps);
+    public Task Random_rules_hold_with_NAT() => CheckRules(cluster, IsolatedOptions, 4, Steps);
 
     [NatFact]
-    public Task Random_rules_hold_with_NAT_in_L3_mode() => CheckRules(cluster, PodOptions, 5, Steps);
+    public Task Random_rules_hold_with_NAT_on_private_links_that_nat_allow_opens() =>
+        CheckRules(cluster, $"{PodOptions} -o nat_allow=red,blue,{MachineAddresses}", 5, Steps);
 
     /// <summary>
     /// The daemons create the pod network. The test takes the place of the API server and applies the filters.
@@ -44,7 +48,7 @@ public sealed class PolicyDifferentialTests(ThreeHostCluster cluster) : IClassFi
     public async Task Random_NetworkPolicies_hold_on_a_pod_network()
     {
         var random = new Random(GetSetting("IPVLAND_SEED", 0) + 6);
-        await using var lab = await PolicyLab.Create(cluster, PodOptions, "pods");
+        await using var lab = await PolicyLab.Create(cluster, $"{PodOptions} -o nat_allow={MachineAddresses}", "pods");
         await AddContainers(lab, random, "pods");
         var tables = lab.Hosts.ToDictionary(h => h, h => h.Namespace.Enter(() => new FilterTables()));
         try
@@ -72,15 +76,23 @@ public sealed class PolicyDifferentialTests(ThreeHostCluster cluster) : IClassFi
         await using var lab = await PolicyLab.Create(cluster, options, "red", "blue");
         await AddContainers(lab, random, "red", "blue");
         var flows = Flow.Between(lab.Matrix.Parties);
-        await lab.Matrix.AssertEventually(flows, _ => true, "without a policy", lab.Hosts);
+        await lab.Matrix.AssertEventually(flows, IsOpen, "without a policy", lab.Hosts);
         for (var step = 0; step < steps; step++)
         {
             var oracle = Oracle.Generate(random, lab.Matrix.Parties);
             await lab.SetRules(step % lab.Hosts.Length, oracle.Rules);
             foreach (var (network, mode) in oracle.Modes)
                 await lab.Hosts[0].Ctl.RunChecked($"network update -o policy={mode} {network}");
-            await lab.Matrix.AssertEventually(flows, oracle.Allows, oracle, lab.Hosts);
+            await lab.Matrix.AssertEventually(
+                flows,
+                f => oracle.Allows(f) && (IsOpen(f) || oracle.Modes[f.To.Network!] == "closed"),
+                oracle,
+                lab.Hosts
+            );
         }
+
+        bool IsOpen(Flow flow) =>
+            options != IsolatedOptions || flow.To.Network is null || flow.To.Network == flow.From.Network;
     }
 
     private static int GetSetting(string name, int fallback) =>

@@ -26,14 +26,6 @@ internal sealed class PolicyLab(LabCluster cluster) : IAsyncDisposable
     {
         var lab = new PolicyLab(cluster) { _isL2 = options.Length == 0 };
 
-        // NAT in L3 mode forwards the replies from other machines.
-        var forwarding = options.Contains("vepa", StringComparison.Ordinal) ? 1 : 0;
-        foreach (var host in lab.Hosts)
-        {
-            await host.Namespace.SetSysctl("ipv4/ip_forward", $"{forwarding}");
-            await host.Namespace.SetSysctl("ipv6/conf/all/forwarding", $"{forwarding}");
-        }
-
         // In L2 mode, the machine shares the first network's subnets.
         string[] addresses = lab._isL2 ? ["10.1.0.250", "fd01::ffff:250"] : ["10.0.0.100", "fd00::100"];
         lab._machine = await cluster.AddRouter($"{addresses[0]}/24", $"{addresses[1]}/64");

@@ -30,6 +30,7 @@ public sealed class PolicyTests(ThreeHostCluster cluster) : IClassFixture<ThreeH
                 Tcp(sibling, Host1, 8080),
                 Tcp(web, Host1, 8081),
                 Tcp(sibling, lab.Machine),
+                Tcp(sibling, web),
             ],
             [
                 Tcp(web, db, 81),

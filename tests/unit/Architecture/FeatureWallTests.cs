@@ -18,11 +18,11 @@ public sealed class FeatureWallTests
     {
         ["Dhcp"] = [],
         ["Discovery"] = ["ServiceAddresses"],
-        ["Dns"] = ["Policy"],
+        ["Dns"] = ["Nat", "Policy"],
         ["Encryption"] = ["Macvlan", "Nat"],
         ["Macvlan"] = [],
         ["Nat"] = ["Policy", "ServiceAddresses"],
-        ["Policy"] = ["Dhcp", "Dns"],
+        ["Policy"] = ["Dhcp", "Dns", "Nat"],
         ["ServiceAddresses"] = ["Nat"],
         ["Slaac"] = [],
     };

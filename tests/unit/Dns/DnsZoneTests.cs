@@ -271,10 +271,12 @@ public sealed class DnsZoneTests
     }
 
     [Fact]
-    public void Short_name_hides_only_the_address_records_of_an_external_name()
+    public void Short_name_hides_only_the_record_types_that_Docker_answers()
     {
         _zone.Add("app", "10.7.0.2");
         Assert.Equal("", _zone.AskInShop("app.lan", RecordType.Aaaa, ["lan"]));
+        Assert.Equal("", _zone.AskInShop("app", RecordType.Mx, ["lan"]));
+        Assert.Equal("Foreign", _zone.AskInShop("app.lan", RecordType.Mx, ["lan"]));
         Assert.Equal("Foreign", _zone.AskInShop("app", RecordType.Ns, ["lan"]));
         Assert.Equal("Foreign", _zone.AskInShop("app.lan", RecordType.Soa, ["lan"]));
         Assert.Equal("Foreign", _zone.AskInShop("example.com", RecordType.Axfr, ["lan"]));

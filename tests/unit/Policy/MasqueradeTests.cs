@@ -50,6 +50,43 @@ public sealed class MasqueradeTests
         Assert.Equal(isChecked, new DesiredFilters(CreateCompiler("open", [], workloads)).ForOtherHosts().Any());
     }
 
+    [Theory]
+    [InlineData("10.0.0.1 shop/cache 80/tcp", true)]
+    [InlineData("10.0.0.1 nat 80/tcp", false)]
+    public void Host_checks_every_address_of_a_closed_NAT_network_in_which_a_rule_admits_it(string rule, bool isChecked)
+    {
+        var filters = new DesiredFilters(CreateCompiler("closed nat=on", [rule])).ForOtherHosts();
+
+        Assert.Equal(
+            isChecked ? [(P("10.1.0.2/32"), false), (P("10.1.0.0/16"), true)] : [],
+            filters.Select(f => (f.Addresses.Single().Local, f.IsFallback))
+        );
+    }
+
+    [Theory]
+    [InlineData("shop shop 80/tcp", FilterVerdict.Deny)]
+    [InlineData("shop any@outside 80/tcp", FilterVerdict.Allow)]
+    [InlineData("shop 10.1.0.1 80/tcp", FilterVerdict.Allow)]
+    public void Gateway_of_a_NAT_network_is_the_host_and_no_member(string rule, FilterVerdict expected)
+    {
+        var compiler = CreateCompiler("closed nat=on", [rule]);
+        var (db, gateway) = (new FlowEnd(I("10.1.0.2"), Db with { Host = HostA }), new FlowEnd(I("10.1.0.1"), null));
+
+        Assert.Equal(expected, compiler.Explain(db, gateway, PortRange.Of(6, 80)).Verdict);
+        Assert.Equal(FilterVerdict.Allow, compiler.Explain(gateway, db, PortRange.Of(6, 22)).Verdict);
+    }
+
+    [Fact]
+    public void Rule_towards_an_open_NAT_network_has_a_note_about_its_isolation()
+    {
+        var notes = new RuleNotes(CreateCompiler("closed", []));
+
+        Assert.Contains("Add shop to its nat_allow", Assert.Single(Find("shop nat 80/tcp")), StringComparison.Ordinal);
+        Assert.Empty(Find("nat shop 80/tcp"));
+
+        IReadOnlyList<string> Find(string rule) => notes.Find(RuleSet.Create(1, 1, [rule]).Parse().Single());
+    }
+
     [Fact]
     public void Host_is_exempt_only_at_its_own_containers()
     {

@@ -218,6 +218,22 @@ public sealed partial class PolicyNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Open_NAT_network_gets_filters_only_if_a_rule_selects_some_of_its_addresses()
+    {
+        await Node.Create("shop", "10.1.0.0/24", ("parent", "eth0"), ("nat", "on"), ("policy", "closed"));
+        await Node.Create("blog", "10.2.0.0/24", ("parent", "eth0"), ("nat", "on"));
+        await Node.Create("lan", "10.3.0.0/24", ("parent", "eth0"));
+        var blog = await Node.Join("blog", _api.Host.Container("a"));
+        var lan = await Node.Join("lan", _api.Host.Container("b"));
+        await Run("policy allow 10.2.0.0/24 shop 80");
+        Assert.Equal([lan.Endpoint], Filters.Containers.Keys);
+
+        await Run("policy allow 10.2.0.9 shop 81");
+
+        Assert.Contains(blog.Endpoint, Filters.Containers.Keys);
+    }
+
+    [Fact]
     public async Task Docker_container_that_starts_late_gets_its_filters_before_its_link()
     {
         var (clock, id) = (new SkewedClock(), Domain.Addressing.EndpointId.From(Guid.NewGuid()));

@@ -215,7 +215,7 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
 
     /// <summary>Returns whether the endpoint gives its container no IPv4 default route.</summary>
     private bool MayLackRoute(EndpointState endpoint) =>
-        _view.Networks[endpoint.Network].Spec is not { IsIsolated: false } network
+        _view.Networks[endpoint.Network].Spec is not { IsIsolated: false, Internal: false } network
         || !(endpoint.Spec.BringsDefault ?? network.WantsDefaultRoute)
         || endpoint.Spec.HasOnlyGivenRoutes
         || !endpoint.Addresses.Any(a => a.Address.IsV4);

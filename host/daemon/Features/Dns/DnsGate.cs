@@ -143,12 +143,12 @@ internal sealed class DnsGate(DnsServer dns, ContainerSockets sockets, bool isDo
             ? new(filters, _facts.HostServers, Models.DockerApi.Current is { } api && api < DockerVersion.Docker28)
             : null;
 
-    /// <summary>Matches the link of another driver, or of an open network that is not isolated.</summary>
+    /// <summary>Matches the link of another driver, or of an open network that leads outside.</summary>
     private bool IsUnrestricted(ContainerLink link) =>
         link.Endpoint is not { } id
         || (
             Models.View.Current.Endpoints.GetValueOrDefault(id) is { } endpoint
-            && Models.GetSpec(endpoint.Network) is { IsIsolated: false } spec
+            && Models.GetSpec(endpoint.Network) is { IsIsolated: false, Internal: false } spec
             && PolicyOption.GetValue(spec) == PolicyOption.Open
             && State.GetFilter(id) is null
         );

@@ -8,6 +8,7 @@ internal enum RecordType : ushort
     Ns = 2,
     Soa = 6,
     Ptr = 12,
+    Mx = 15,
     Aaaa = 28,
     Opt = 41,
     Ixfr = 251,

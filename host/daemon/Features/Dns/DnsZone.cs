@@ -12,7 +12,7 @@ internal enum DnsOutcome
 }
 
 /// <summary>Answers DNS queries from this host's copy of the endpoint directory. Not thread-safe.</summary>
-internal sealed class DnsZone(IContainerModels models)
+internal sealed class DnsZone(ReadModels models)
 {
     public const string Origin = "ipvland.internal";
     private const string Suffix = "." + Origin;
@@ -28,6 +28,8 @@ internal sealed class DnsZone(IContainerModels models)
     private readonly List<Ip> _unreadyAddresses = [];
 
     private (object? Hosts, EndpointDirectory? Directory, bool IsComplete) _checked;
+
+    private NameVisibility Visibility => field ??= new(models, _networks);
 
     private bool HasAddresses => _addresses.Count + _unreadyAddresses.Count > 0;
 
@@ -49,7 +51,10 @@ internal sealed class DnsZone(IContainerModels models)
         var code = query.Error == ResponseCode.NoError ? Answer(query, scope, ref writer) : query.Error;
         var isInZone = query.Name is Origin || query.Name.EndsWith(Suffix, StringComparison.Ordinal);
         var isForeign = scope.IsContainer && !isInZone && code != ResponseCode.NoError;
-        if (isForeign && IsAddressQuery(query) && FindShortName(query.Name, scope, searchDomains) is { } isCertain)
+
+        // A mailer must learn that a container has no MX record, but a search domain's own records must stay visible.
+        searchDomains = query.Type == RecordType.Mx ? [] : searchDomains;
+        if (isForeign && HasShortNames(query) && FindShortName(query.Name, scope, searchDomains) is { } isCertain)
         {
             if (!isCertain)
                 return (0, DnsOutcome.NeedsSearchDomains);
@@ -62,9 +67,14 @@ internal sealed class DnsZone(IContainerModels models)
         return (length, isForeign ? DnsOutcome.Foreign : DnsOutcome.Answered);
     }
 
-    /// <summary>Only addresses have short names, so that a container <c>app</c> hides no other records.</summary>
-    private static bool IsAddressQuery(scoped DnsQuery query) =>
-        query is { Error: ResponseCode.NoError, Class: DnsQuery.InternetClass, Type: RecordType.A or RecordType.Aaaa };
+    /// <summary>Selects the same types as Docker, so that a container <c>app</c> hides no other records.</summary>
+    private static bool HasShortNames(scoped DnsQuery query) =>
+        query
+            is {
+                Error: ResponseCode.NoError,
+                Class: DnsQuery.InternetClass,
+                Type: RecordType.A or RecordType.Aaaa or RecordType.Mx
+            };
 
     private ResponseCode Answer(scoped DnsQuery query, DnsScope scope, ref DnsResponseWriter writer)
     {
@@ -143,9 +153,9 @@ internal sealed class DnsZone(IContainerModels models)
     {
         foreach (var entry in _entries)
         {
-            var network = FindVisibleNetwork(entry, scope);
+            var network = FindNetwork(entry);
             if (network is not null && networkName.Equals(network.Spec.Name, StringComparison.OrdinalIgnoreCase))
-                AddAddresses(entry, network);
+                AddAddresses(entry, network, scope);
         }
 
         if (_entries.Count > 0 && !_networks.HasName(networkName))
@@ -162,19 +172,16 @@ internal sealed class DnsZone(IContainerModels models)
             return;
         foreach (var entry in _entries)
         {
-            if (
-                ReferenceEquals(FindVisibleNetwork(entry, scope), network)
-                && (group is null || entry.IsInGroupOf(group))
-            )
-            {
-                AddAddresses(entry, network);
-            }
+            if (ReferenceEquals(FindNetwork(entry), network) && (group is null || entry.IsInGroupOf(group)))
+                AddAddresses(entry, network, scope);
         }
     }
 
     /// <summary>Only a routed network has next hops, whose probes tell a dead host from a stopped daemon.</summary>
-    private void AddAddresses(EncodedEntry entry, ZoneNetwork network)
+    private void AddAddresses(EncodedEntry entry, ZoneNetwork network, DnsScope scope)
     {
+        if (!Visibility.Includes(entry, network, scope))
+            return;
         var isReady = entry.IsReady && (network.Spec.IsRouted || !models.IsHostStale(entry.Host));
         entry.CopyAddressesTo(isReady ? _addresses : _unreadyAddresses);
     }
@@ -288,7 +295,9 @@ internal sealed class DnsZone(IContainerModels models)
         models.Directory.Current.CollectByAddress(address, _entries);
         foreach (var encoded in _entries)
         {
-            if (FindVisibleNetwork(encoded, scope) is not { } network || encoded.Parse() is not { } entry)
+            if (FindNetwork(encoded) is not { } network || !Visibility.Includes(encoded, network, scope))
+                continue;
+            if (encoded.Parse() is not { } entry)
                 continue;
             var networkName = NetworkNames.GetUniqueName(network.Id, network.Spec.Name, models);
             foreach (var name in (string[])[GetPodName(entry), entry.Names.Container, entry.Name])
@@ -310,29 +319,8 @@ internal sealed class DnsZone(IContainerModels models)
             ? $"{own.Pod}.{own.Namespace}"
             : entry.Names.Pod;
 
-    /// <summary>
-    /// Returns the entry's network, or null if the client must not see the entry. An isolated network is visible only
-    /// to its own containers on the same host, which see nothing else unless they are in another network too.
-    /// </summary>
-    private ZoneNetwork? FindVisibleNetwork(EncodedEntry entry, DnsScope scope)
-    {
-        if (!entry.IsJoined || _networks.Find(entry.Network) is not { } network)
-            return null;
-        var (isMember, seesOtherNetworks) = (false, !scope.IsContainer);
-        foreach (var id in scope.Networks)
-        {
-            var own = _networks.Find(id);
-            isMember |= ReferenceEquals(own, network);
-            seesOtherNetworks |= own is { Spec.IsIsolated: false };
-        }
-
-        var isLocal = entry.Host == models.View.Current.Host.Id;
-        var isVisible =
-            network.Spec.IsIsolated || scope.IsLocalOnly
-                ? isMember && isLocal
-                : seesOtherNetworks && (isLocal || !models.IsHostDown(entry.Host));
-        return isVisible ? network : null;
-    }
+    /// <summary>Returns the network of a joined entry, or null.</summary>
+    private ZoneNetwork? FindNetwork(EncodedEntry entry) => entry.IsJoined ? _networks.Find(entry.Network) : null;
 
     /// <summary>Starts at an address chosen by the query's random ID, to spread clients over a shared name.</summary>
     private void WriteAddresses(int queryId, ref DnsResponseWriter writer)

@@ -14,7 +14,7 @@ internal sealed class ZoneNetworks
     /// <summary>The number of networks that have each name, or a name that ends in a dot followed by it.</summary>
     private readonly Dictionary<string, int> _suffixCounts = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>The subnets of networks that are not isolated.</summary>
+    /// <summary>The subnets of networks that are neither isolated nor internal.</summary>
     private PrefixMap<NetworkId> _subnets = PrefixMap<NetworkId>.Empty;
     private Catalogue _catalogue = Catalogue.Empty;
 
@@ -78,7 +78,7 @@ internal sealed class ZoneNetworks
     {
         _byId.Add(network.Id.Value, network);
         CountName(network.Spec.Name, 1);
-        foreach (var subnet in network.Spec.IsIsolated ? [] : network.Spec.Subnets)
+        foreach (var subnet in network.Spec.IsIsolated || network.Spec.Internal ? [] : network.Spec.Subnets)
             _subnets = _subnets.SetItem(subnet.Prefix, network.Id);
     }
 
