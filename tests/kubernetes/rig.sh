@@ -3,7 +3,6 @@
 # shellcheck shell=bash
 
 # The control plane is also the nodes' router. It has the API server's ClusterIP, so nodes need no kube-proxy.
-# With REAL_LINKS, nothing is substituted: pods get ipvlan links, and every node runs kube-proxy.
 export RIG=$PWD/out/kubernetes/rig ROUTER=192.0.2.254
 export TIMEOUT=${IPVLAND_WAIT_SECONDS:-600} INTERVAL=1.5 # allows for a heavily loaded machine
 
@@ -17,12 +16,7 @@ start_rig() {
   ip link set lo up
   ip link add lan address 02:00:00:00:00:fe up type bridge
   ip address add $ROUTER/24 dev lan
-  if [ -n "${REAL_LINKS:-}" ]; then
-    export WITH_PROXY=1
-  else
-    ip address add 10.96.0.1/32 dev lan
-    ip route add 10.244.0.0/16 dev lan
-  fi
+  ip address add 10.96.0.1/32 dev lan
   write_node_configuration
   ln -s "$IMAGE" "$RIG"/images/ipvland.tar
   IMAGE=$(read_image manifest.json | jq -r '.[].RepoTags[]') # as in the manual
@@ -46,15 +40,9 @@ add_image() (
 )
 
 write_node_configuration() {
-  # Containers get no cgroups, and ipvland creates macvlan links, because the machine's kernel may lack ipvlan.
-  # It may also lack the tc modules for NAT in L3 mode, so the pod network loses those options.
+  # Containers get no cgroups.
   cat > "$RIG"/runc << 'END'
 #!/bin/sh
-for argument; do
-  [ "$previous" != --bundle ] || [ -n "$REAL_LINKS" ] ||
-    sed -i 's/"env":\[/&"IPVLAND_BREAK=macvlan",/; s/ipvlan_flag=vepa,ipvlan_mode=l3,//' "$argument/config.json"
-  previous=$argument
-done
 exec runc --rootless=true "$@"
 END
   chmod +x "$RIG"/runc
@@ -126,11 +114,6 @@ power_on() {
     ip link add "$name" master lan up type veth peer eth0 netns "$name" \
       address "$(printf 02:00:00:00:00:%02x "${name#n}")"
     ip netns exec "$name" sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
-    if [ -z "${REAL_LINKS:-}" ]; then
-      # This stands in for the ipvlan link through which a node reaches its pods. Its name follows from eth0.
-      ip link add "$name-nat" master lan up type veth peer ipvnat-67b19724 netns "$name"
-      ip -n "$name" link set ipvnat-67b19724 up
-    fi
     ip -n "$name" -batch - << END
 link set lo up
 link set eth0 up
@@ -155,7 +138,6 @@ power_off() {
   for name; do
     init=$(find_init "$name")
     ip link delete "$name"
-    [ -n "${REAL_LINKS:-}" ] || ip link delete "$name-nat"
     kill -KILL "$init"
     eventually test ! -e "/proc/$init"
     ip netns delete "$name"

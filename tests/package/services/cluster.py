@@ -12,8 +12,7 @@ HOSTS = {"h1": ["10.1.0.1", "fd01::1"], "h2": ["10.1.0.2", "fd01::2"], "h3": ["1
 ROUTER = ["10.1.0.254", "fd01::254"]
 MANIFEST = Path("host/kubernetes/ipvland.yaml").read_text()
 # Loading these on demand in the busy guest can exceed ipvland's timeout for nft.
-MODULES = ("ipvlan nft_chain_nat nft_nat nft_masq nft_ct nft_fib_inet nft_compat nft_numgen nft_reject_inet "
-           "act_ct act_skbedit cls_fw "
+MODULES = ("macvlan veth nft_chain_nat nft_nat nft_masq nft_ct nft_fib_inet nft_compat nft_numgen nft_reject_inet "
            "nf_conntrack_netlink xt_comment xt_conntrack xt_addrtype xt_mark xt_nat xt_tcpudp xt_MASQUERADE")
 
 

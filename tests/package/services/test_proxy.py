@@ -1,6 +1,6 @@
 """Checks the traffic that host/manual/kubernetes-traffic.md lists, on three hosts and in each mode of kube-proxy.
 
-With the argument l3s, the pod network uses that mode.
+With the argument direct, the pod network lacks the flag vepa.
 """
 import socket
 import sys
@@ -11,11 +11,12 @@ import cluster
 import echo
 from support import eventually, report, run, start
 
-IS_L3S = sys.argv[1:] == ["l3s"]
-OVERRIDES = {"mode": "l3s", "flag": "bridge"} if IS_L3S else {}
+IS_DIRECT = sys.argv[1:] == ["direct"]
+OVERRIDES = {"flag": "bridge"} if IS_DIRECT else {}
 PODS = {"client": "h1", "near": "h1", "far": "h2", "remote": "h3"}
 PROXY_HOSTS = ["h1", "h2"]
 ADDRESSES = {"router": cluster.ROUTER, **cluster.HOSTS}
+GATEWAY = ["10.244.0.1", "fd00:244::1"]
 SERVICES: dict[str, apiserver.Service] = {}
 
 # The client, the route that it takes, the server, and the owner of the source address that the server sees.
@@ -26,23 +27,23 @@ PATHS = [
     ("client", "direct", "h1", "client"),
     ("client", "direct", "h2", "h1"),
     ("client", "direct", "router", "h1"),
-    ("h1", "direct", "near", "h1"),
+    ("h1", "direct", "near", "gateway"),
     ("h1", "direct", "far", "h1"),
     ("h1", "direct", "remote", "h1"),
-    ("client", "ClusterIP", "client", "h1"),
-    ("client", "ClusterIP", "near", "h1" if IS_L3S else "client"),
+    ("client", "ClusterIP", "client", "gateway"),
+    ("client", "ClusterIP", "near", "gateway" if IS_DIRECT else "client"),
     ("client", "ClusterIP", "far", "client"),
     ("client", "ClusterIP", "remote", "client"),
     ("far", "ClusterIP", "near", "far"),
     ("client", "ClusterIP", "h1", "client"),
     ("client", "ClusterIP", "h2", "h1"),
-    ("h1", "ClusterIP", "near", "h1"),
+    ("h1", "ClusterIP", "near", "gateway"),
     ("h1", "ClusterIP", "far", "h1"),
     ("h1", "ClusterIP", "remote", "h1"),
-    ("router", "NodePort", "near", "router" if IS_L3S else "h1"),
+    ("router", "NodePort", "near", "gateway"),
     ("router", "NodePort", "far", "h1"),
     ("router", "NodePort", "remote", "h1"),
-    ("client", "NodePort", "near", "h1"),
+    ("client", "NodePort", "near", "gateway"),
     ("router", "local NodePort", "near", "router"),
 ]
 
@@ -55,7 +56,8 @@ def find_mismatch(case):
         "NodePort": lambda: (ADDRESSES["h1"][family], SERVICES[server].node_port),
         "local NodePort": lambda: (ADDRESSES["h1"][family], SERVICES["local"].node_port),
     }[route]()
-    expected, actual = f"{server} {ADDRESSES[seen][family]}", echo.query(client, address, port, kind)
+    source = (GATEWAY if seen == "gateway" else ADDRESSES[seen])[family]
+    expected, actual = f"{server} {source}", echo.query(client, address, port, kind)
     return actual != expected and f"{client} to {address} port {port} ({route}, {kind.name}): {actual}, not {expected}"
 
 

@@ -17,7 +17,7 @@ internal static class KubernetesChecks
         yield return CheckResult.Warning(
             "this is a Kubernetes node, but NetworkPolicy is not enforced on ipvland networks, because "
                 + (watchesPolicies ? "none is named pods" : "networkPolicy is off")
-                + ". Other controllers do not see ipvlan traffic",
+                + ". Other controllers see only the traffic that the node forwards",
             "Install the chart with networkPolicy=true and a network named pods, or isolate pods with "
                 + "'-o policy=closed' and 'ipvlanctl policy allow'."
         );
@@ -34,8 +34,8 @@ internal static class KubernetesChecks
         )
         {
             yield return CheckResult.Warning(
-                "kube-proxy's ipvs mode is not supported, and this node has its link kube-ipvs0. Pods cannot reach "
-                    + "Services on other nodes, and NetworkPolicies may not apply to Services",
+                "kube-proxy's ipvs mode is not supported, and this node has its link kube-ipvs0. NetworkPolicies may "
+                    + "not apply to Services",
                 "Set kube-proxy's mode to iptables or nftables. Then reboot the node, or run 'ip link del kube-ipvs0' "
                     + "and 'ipvsadm --clear'."
             );
