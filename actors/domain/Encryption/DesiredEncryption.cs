@@ -34,7 +34,8 @@ public sealed record DesiredEncryption(ushort Port, EncryptedHosts Hosts, DateTi
 
     /// <summary>Returns whether a container on the network could neither send nor receive plaintext.</summary>
     public static bool Protects(HostEncryption? installed, HostNetworkState network) =>
-        GetSubnets(network).All(s => installed is { NeedsRepair: false } && installed.Subnets.Contains(s));
+        GetSubnets(network)
+            .All(s => installed is { NeedsRepair: false } && installed.Subnets.Overlaps([s, s with { Parent = null }]));
 
     /// <summary>Returns the MTU for the routes of an endpoint's link, or 0 if they need none.</summary>
     public static int GetRouteMtu(HostNetworkState? network, ObservedKernel kernel) =>
@@ -45,7 +46,7 @@ public sealed record DesiredEncryption(ushort Port, EncryptedHosts Hosts, DateTi
 
     private static IEnumerable<EncryptedSubnet> GetSubnets(HostNetworkState network) =>
         network is { Spec: { IsEncrypted: true } spec, Parent: { } parent }
-            ? spec.Subnets.Select(s => new EncryptedSubnet(s.Prefix, parent.Name, spec.HasHairpin))
+            ? spec.Subnets.Select(s => new EncryptedSubnet(s.Prefix, parent.Name, spec.HasNat))
             : [];
 
     /// <summary>Keeps the key of a host that has not advertised yet, because its containers may be running.</summary>
@@ -95,7 +96,10 @@ public sealed record DesiredWireGuard(HostEncryption? State) : IDesiredFeature
             return new() { AfterSlaves = hasLeftovers ? [new SetEncryption(null)] : [] };
         }
 
-        var wanted = State with { Subnets = [.. State.Subnets.Where(s => available.Contains(s.Parent))] };
+        var subnets = State
+            .Subnets.Select(s => s.Parent is { } parent && available.Contains(parent) ? s : s with { Parent = null })
+            .Where(s => s.Parent is not null || s.HasNat);
+        var wanted = State with { Subnets = [.. subnets] };
         return new() { BeforeRoutes = wanted.Equals(observed.Encryption) ? [] : [new SetEncryption(wanted)] };
     }
 }

@@ -29,7 +29,7 @@ public static class EncryptionOption
         var options = request.Options;
         if (!Option.IsEnabled(options))
             yield break;
-        if (request.Internal || parents.IsNone)
+        if ((request.Internal && !NetworkOptions.Nat.IsEnabled(options)) || parents.IsNone)
             yield return Refuse("an isolated network has no traffic between hosts. Remove the option, or add a parent");
         else if (parents.InContainer)
             yield return Refuse("with parent_in=container, traffic bypasses the host. Remove one of the two options");

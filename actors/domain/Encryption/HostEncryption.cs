@@ -59,8 +59,9 @@ public sealed record HostEncryption(
     public override int GetHashCode() => HashCode.Combine(Port, Subnets.Count, Peers.Length);
 }
 
-/// <param name="HasHairpin">Whether received packets must pass the host's conntrack, for NAT in L3 mode.</param>
-public sealed record EncryptedSubnet(Prefix Prefix, LinkName Parent, bool HasHairpin);
+/// <param name="Parent">The link between hosts, or null if it is missing. NAT containers run without it.</param>
+/// <param name="HasNat">Whether the host forwards the subnet's packets, which can then leave by any link.</param>
+public sealed record EncryptedSubnet(Prefix Prefix, LinkName? Parent, bool HasNat);
 
 /// <summary>A host's public key, and the address and UDP port on which it receives encrypted packets.</summary>
 public sealed record PeerKey(Octets PublicKey, Ip Address, ushort Port)

@@ -16,7 +16,11 @@ public static class BlockProbe
     public static IEnumerable<Ip> SelectAddresses(Prefix block, Ip? requested, NetworkSpec spec)
     {
         var first = GetLowestUsable(block, spec);
-        return (requested is { } ip ? first.Append(ip) : first).Distinct();
+
+        // Every host of a NAT network has its gateway address, and would reply.
+        return (requested is { } ip ? first.Append(ip) : first)
+            .Distinct()
+            .Where(address => !spec.HasNat || address != spec.FindSubnet(address)?.Gateway);
     }
 
     private static IEnumerable<Ip> GetLowestUsable(Prefix block, NetworkSpec spec)

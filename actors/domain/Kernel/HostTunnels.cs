@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Nat;
-
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>
@@ -82,21 +80,6 @@ public sealed record HostTunnels(
         {
             Destinations = Destinations.Union(
                 routes.Select(r => new TunnelDestination(r.Device!.Value, r.Destination))
-            ),
-        };
-
-    /// <summary>
-    /// Delivers the subnets of hairpins to their NAT links. The parent would pass the packets there too, but recent
-    /// kernels drop a packet that is redirected to the same link twice.
-    /// </summary>
-    public HostTunnels WithHairpins(IEnumerable<Hairpin> hairpins) =>
-        this with
-        {
-            Subnets = Subnets.SetItems(
-                hairpins.SelectMany(
-                    h => h.Subnets.Where(Subnets.ContainsKey),
-                    (h, s) => KeyValuePair.Create(s, h.NatLink)
-                )
             ),
         };
 

@@ -10,6 +10,12 @@ public sealed record ProbeOptions(TimeSpan RoundTimeout)
     /// <summary>Allows for slow devices, such as Wi-Fi clients that save power.</summary>
     public static ProbeOptions Thorough { get; } = new(TimeSpan.FromMilliseconds(150));
 
+    /// <summary>
+    /// The sources of echo requests on a parent without an IPv4 address: the last /24 of the link-local range, which
+    /// RFC 3927 excludes from autoconfiguration.
+    /// </summary>
+    public static Prefix TemporarySources { get; } = Prefix.Parse("169.254.255.0/24");
+
     /// <summary>The scan to run with the probe, or null for none.</summary>
     public LocalScan? Scan { get; init; }
 }

@@ -12,7 +12,7 @@ namespace IpvlanActors.Domain.Reconciling;
 public static class ParentConfinement
 {
     /// <param name="main">The IPv6 routes of the main table, with one entry per next hop.</param>
-    /// <param name="otherSubnets">The subnets of other parents, whose individual routes are not listed.</param>
+    /// <param name="otherSubnets">The prefixes of containers on other links, whose routes are not listed.</param>
     public static IEnumerable<Route> GetExceptions(
         LinkName parent,
         uint table,

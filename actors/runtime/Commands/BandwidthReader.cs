@@ -13,11 +13,11 @@ internal static class BandwidthReader
     /// link.
     /// </summary>
     public static Refusal? Check(Bandwidth? limits, NetworkSpec? network) =>
-        limits?.Ingress is not null && network is { Mode: IpvlanMode.L3S }
+        limits?.Ingress is not null && network is { LinkType.UsesHostHooks: true }
             ? new(
                 RefusalCodes.BandwidthInvalid,
                 $"--ingress-rate: network {network.Name} uses mode l3s, in which the kernel cannot limit ingress "
-                    + "traffic. Omit the option, or use an l2 or l3 network."
+                    + "traffic. Omit the option, or use an l2, l3 or NAT network."
             )
             : null;
 

@@ -196,12 +196,12 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
             UpdateReadModel();
         }
 
-        if (hasChanged && HasOnlyNat)
+        if (hasChanged && HasNat)
             _reconciler.Tell(new RunRequested(WithSandboxes: false));
     }
 
-    /// <summary>The filters of such a network list the other hosts.</summary>
-    private bool HasOnlyNat => _node.View.Current.Networks.Values.Any(n => n.Spec is { HasOnlyNat: true });
+    /// <summary>The NAT table lists the other hosts.</summary>
+    private bool HasNat => _node.View.Current.Networks.Values.Any(n => n.Spec is { HasNat: true });
 
     private PeerRoutes AllRoutes => new(IsFullTable: true, [.. _table.Desired.Values], []);
 

@@ -1,6 +1,4 @@
 using IpvlanActors.Domain.Encryption;
-using IpvlanActors.Domain.Nat;
-using IpvlanActors.Netlink.Nat;
 using IpvlanActors.Netlink.Traffic;
 using IpvlanActors.Netlink.Tunnels;
 using static IpvlanActors.Netlink.Uapi.TrafficControl;
@@ -12,24 +10,30 @@ namespace IpvlanActors.Netlink.Encryption;
 /// <param name="links">The host's links.</param>
 internal sealed class EncryptionFilters(int link, IReadOnlyList<ObservedLink> links)
 {
-    // On the WireGuard link. Each priority of a flower filter is for IPv4, and the next for IPv6.
+    // On the WireGuard link. Each priority of a flower filter is for IPv4, and the next for IPv6. The priority records
+    // whether the subnet has NAT. Version 1.2 used 3 and 4 for filters with other actions, which are replaced.
     private const ushort DeliverPriority = 1;
-    private const ushort TrackPriority = 3;
+    private const ushort NatPriority = 5;
     private const ushort LastPriority = 9;
 
-    // On parents and their NAT links, before the filters of hairpins and tunnels.
+    // On parents, before the filters of tunnels.
     private const ushort AdmitPriority = 206;
     private const ushort GuardPriority = 207;
 
-    /// <summary>Both addresses of a delivered frame. ipvlan ignores them in L3 and L3S mode.</summary>
+    /// <summary>The mark of decrypted packets on their way to the parent. Containers do not see it.</summary>
+    private const uint Mark = (uint)Ownership.RouteProtocol << 24;
+
+    /// <summary>Both addresses of a delivered frame. Routed ipvlan links and the host's IP stack ignore them.</summary>
     private static readonly byte[] Mac = [0x4A, 0x76, 0, 0, 0, 0];
 
     /// <summary>Returns the subnets that the WireGuard link delivers.</summary>
     public IEnumerable<EncryptedSubnet> ReadSubnets(NetlinkSocket socket) =>
         from filter in FilterReply.Read(socket, link, Filter.Ingress)
         where filter.Destination is not null
-        join parent in links on filter.Target equals parent.Index
-        select new EncryptedSubnet(filter.Destination!.Value, parent.Name, filter.Filter.Priority >= TrackPriority);
+        let parent = links.FirstOrDefault(l => l.Index == filter.Target)?.Name
+        let hasNat = filter.Filter.Priority >= NatPriority
+        where parent is not null || hasNat
+        select new EncryptedSubnet(filter.Destination!.Value, parent, hasNat);
 
     /// <summary>Returns the filters in the order of installation. Those on the link record the parents.</summary>
     public List<FilterReply> List(IReadOnlyCollection<EncryptedSubnet> subnets) =>
@@ -39,7 +43,7 @@ internal sealed class EncryptionFilters(int link, IReadOnlyList<ObservedLink> li
             [
                 new(new(link, Filter.Egress, 0, LastPriority, ETH_P_ALL, 1), null, null, 0),
                 new(new(link, Filter.Ingress, 0, LastPriority, ETH_P_ALL, 1), null, null, 0),
-                .. subnets.Join(links, s => s.Parent, l => l.Name, Deliver),
+                .. subnets.Select(Deliver),
                 .. GetParents(subnets).Select(p => new FilterReply(Admit(p), null, null, 0)),
                 .. from hook in GetGuardedHooks(subnets)
                 from source in subnets
@@ -81,21 +85,17 @@ internal sealed class EncryptionFilters(int link, IReadOnlyList<ObservedLink> li
             TunnelFilters.MatchProtocol(ref writer, filter.Filter);
             TunnelFilters.MatchDestination(ref writer, destination);
             if (filter.Source is { } source)
-            {
                 TunnelFilters.MatchSource(ref writer, source);
+            if (filter.Target == 0)
                 TunnelFilters.WriteVerdict(ref writer, TCA_FLOWER_ACT, TC_ACT_SHOT);
-            }
             else
-            {
                 WriteDelivery(ref writer, filter);
-            }
-
             TunnelFilters.SkipHardware(ref writer);
         }
         else if (filter.Filter.Priority == AdmitPriority)
         {
             var actions = writer.Open(TCA_FW_ACT);
-            HairpinFilters.SetMark(ref writer, 0, TC_ACT_OK, priority: EncryptionTables.AdmittedPriority);
+            SetMark(ref writer, 0, TC_ACT_OK, order: 1, EncryptionTables.AdmittedPriority);
             writer.Close(actions);
         }
         else if (filter.Filter.Parent == Filter.Ingress)
@@ -116,45 +116,45 @@ internal sealed class EncryptionFilters(int link, IReadOnlyList<ObservedLink> li
     /// <summary>Turns a decrypted packet into a marked frame that the parent receives.</summary>
     private static void WriteDelivery(ref NetlinkWriter writer, FilterReply filter)
     {
-        var (actions, order) = (writer.Open(TCA_FLOWER_ACT), (ushort)1);
-        if (filter.Filter.Priority >= TrackPriority)
-            HairpinFilters.Track(ref writer, TC_ACT_PIPE, order++);
+        var actions = writer.Open(TCA_FLOWER_ACT);
         var parameters = new tc_vlan { action = TC_ACT_PIPE, v_action = TCA_VLAN_ACT_PUSH_ETH };
-        var push = FilterMessages.BeginAction(ref writer, "vlan", TCA_VLAN_PARMS, parameters, order++);
+        var push = FilterMessages.BeginAction(ref writer, "vlan", TCA_VLAN_PARMS, parameters);
         writer.Bytes(TCA_VLAN_PUSH_ETH_DST, Mac);
         writer.Bytes(TCA_VLAN_PUSH_ETH_SRC, Mac);
         FilterMessages.EndAction(ref writer, push);
-        HairpinFilters.SetMark(ref writer, HairpinFilters.Mark, TC_ACT_PIPE, order++);
-        TunnelFilters.WriteRedirectAction(ref writer, TCA_INGRESS_REDIR, filter.Target, order);
+        SetMark(ref writer, Mark, TC_ACT_PIPE, order: 2);
+        TunnelFilters.WriteRedirectAction(ref writer, TCA_INGRESS_REDIR, filter.Target, order: 3);
         writer.Close(actions);
     }
 
-    private static Filter Admit(int parent) =>
-        new(parent, Filter.Ingress, 0, AdmitPriority, ETH_P_ALL, HairpinFilters.Mark);
+    /// <param name="priority">The packet's new priority, or null to keep it.</param>
+    private static void SetMark(ref NetlinkWriter writer, uint mark, int verdict, ushort order, uint? priority = null)
+    {
+        var parameters = new tc_gact { action = verdict };
+        var action = FilterMessages.BeginAction(ref writer, "skbedit", TCA_SKBEDIT_PARMS, parameters, order);
+        if (priority is { } value)
+            writer.U32(TCA_SKBEDIT_PRIORITY, value);
+        writer.U32(TCA_SKBEDIT_MARK, mark);
+        FilterMessages.EndAction(ref writer, action);
+    }
+
+    private static Filter Admit(int parent) => new(parent, Filter.Ingress, 0, AdmitPriority, ETH_P_ALL, Mark);
 
     private static FilterReply Match(int device, uint direction, ushort priority, Prefix destination) =>
         destination.Family == IpFamily.V4
             ? new(new(device, direction, 0, priority, ETH_P_IP, 0), null, destination, 0)
             : new(new(device, direction, 0, (ushort)(priority + 1), ETH_P_IPV6, 0), null, destination, 0);
 
-    private FilterReply Deliver(EncryptedSubnet subnet, ObservedLink parent) =>
-        Match(link, Filter.Ingress, subnet.HasHairpin ? TrackPriority : DeliverPriority, subnet.Prefix) with
+    /// <summary>Without a parent, the filter only records the subnet, and drops its packets.</summary>
+    private FilterReply Deliver(EncryptedSubnet subnet) =>
+        Match(link, Filter.Ingress, subnet.HasNat ? NatPriority : DeliverPriority, subnet.Prefix) with
         {
-            Target = parent.Index,
+            Target = GetParents([subnet]).FirstOrDefault(),
         };
 
     private IEnumerable<int> GetParents(IEnumerable<EncryptedSubnet> subnets) =>
-        GetIndexes(subnets.Select(s => s.Parent));
+        links.IntersectBy(subnets.Select(s => s.Parent), l => l.Name).Select(l => l.Index);
 
-    /// <summary>The VXLAN tunnel delivers a hairpin's subnets to the NAT link, past the parent's filters.</summary>
-    private IEnumerable<(int Link, uint Direction)> GetGuardedHooks(IReadOnlyCollection<EncryptedSubnet> subnets) =>
-        [
-            .. GetParents(subnets).Select(p => (p, Filter.Ingress)),
-            .. GetParents(subnets).Select(p => (p, Filter.Egress)),
-            .. GetIndexes(subnets.Where(s => s.HasHairpin).Select(s => CreateNatLink.GetName(s.Parent)))
-                .Select(n => (n, Filter.Ingress)),
-        ];
-
-    private IEnumerable<int> GetIndexes(IEnumerable<LinkName> names) =>
-        links.IntersectBy(names, l => l.Name).Select(l => l.Index);
+    private IEnumerable<(int Link, uint Direction)> GetGuardedHooks(IEnumerable<EncryptedSubnet> subnets) =>
+        GetParents(subnets).SelectMany(parent => new[] { (parent, Filter.Ingress), (parent, Filter.Egress) });
 }

@@ -8,7 +8,7 @@ namespace IpvlanActors.Netlink.Encryption;
 
 /// <summary>
 /// Reads encryption, and applies <see cref="SetEncryption"/>. The link is created first and deleted last, because it
-/// tells a restarted daemon that filters and tables may exist. Without WireGuard, a dummy link takes its place.
+/// tells a restarted daemon that filters and tables may exist. Without WireGuard, an empty bridge replaces it.
 /// </summary>
 internal sealed class EncryptionOps(NetlinkConnection connection) : IEncryptionKernel
 {
@@ -83,13 +83,12 @@ internal sealed class EncryptionOps(NetlinkConnection connection) : IEncryptionK
         {
             if (existing is not null)
                 Delete(existing);
-            if (Create(hostLinks, device is null ? "dummy" : Kind) is { } fault)
+            if (Create(hostLinks, device is null ? "bridge" : Kind) is { } fault)
             {
                 return device is null && fault.Errno == Errno.EOPNOTSUPP
                     ? fault with
                     {
-                        Text =
-                            "this kernel has neither WireGuard nor dummy links, so running containers send plaintext",
+                        Text = "this kernel has neither WireGuard nor bridges, so running containers send plaintext",
                         SuggestedFix = Requirements,
                     }
                     : fault;
@@ -100,8 +99,16 @@ internal sealed class EncryptionOps(NetlinkConnection connection) : IEncryptionK
 
         var link = FindLink(links)
             ?? throw new NetlinkException(Errno.Fault(Errno.ENODEV, $"{new SetEncryption(desired)}"));
-        SetFilters(link, links, desired.Subnets);
-        SetTables(link.Index, links, desired.Subnets);
+        try
+        {
+            SetFilters(link, links, desired.Subnets);
+        }
+        finally
+        {
+            // On a kernel that lacks a tc module, the tables alone keep running containers from sending plaintext.
+            SetTables(link.Index, links, desired.Subnets);
+        }
+
         if (device is null)
             throw new NetlinkException(Errno.Fault(Errno.EOPNOTSUPP, $"{new SetEncryption(desired)}"));
         var installed = ReadDevice(link);

@@ -1,5 +1,6 @@
 using System.Text;
 using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Netlink.Nftables;
 using static IpvlanActors.Netlink.Uapi.NfFilters;
 using static IpvlanActors.Netlink.Uapi.NfTables;
@@ -14,6 +15,9 @@ internal sealed class EncryptionTables(IEnumerable<EncryptedSubnet> subnets)
 
     /// <summary>Before conntrack.</summary>
     private const int RawPriority = -300;
+
+    /// <summary>After source NAT.</summary>
+    private const int TranslatedPriority = 300;
 
     /// <summary>The offset of the packet that an ICMP error quotes.</summary>
     private const uint QuoteOffset = 8;
@@ -51,36 +55,75 @@ internal sealed class EncryptionTables(IEnumerable<EncryptedSubnet> subnets)
     /// Returns the inet table. It drops plaintext that reaches the host's IP stack by any link, and the host's own ICMP
     /// errors about decrypted packets, which would quote their contents.
     /// </summary>
-    public NftTable ForHost() =>
-        _subnets.Count == 0
-            ? new()
-            : new()
-            {
-                Chains =
-                {
-                    ["plaintext"] = new([.. _subnets.Select(s => To(s).Drop())]),
-                    ["receive"] = new(
-                        [
-                            _rule.Meta(NFT_META_IIF, BitConverter.GetBytes(1)).Accept(), // lo
-                            _rule.Meta(NFT_META_IIFNAME, Encoding.ASCII.GetBytes(Ownership.HostPrefix)).Accept(),
-                            .. DropPlaintext(),
-                        ],
-                        new(NF_INET_PRE_ROUTING, RawPriority)
-                    ),
-                    ["quoted"] = new([.. _subnets.Select(s => Quotes(s).Drop())]),
-                    ["errors"] = new([
-                        .. _subnets.Select(s => From(s).Accept()),
-                        .. _subnets.Select(s => To(s).Goto("quoted")),
-                    ]),
-                    ["send"] = new(
-                        [
-                            .. Icmp4Errors.Select(type => IsIcmp(PortRange.Icmp, type).Goto("errors")),
-                            .. Icmp6Errors.Select(type => IsIcmp(PortRange.Icmp6, type).Goto("errors")),
-                        ],
-                        new(NF_INET_POST_ROUTING, 0)
-                    ),
-                },
-            };
+    public NftTable ForHost()
+    {
+        var table = new NftTable();
+        if (_subnets.Count == 0)
+            return table;
+        table.Chains["plaintext"] = new([.. _subnets.Select(s => To(s).Drop())]);
+        table.Chains["receive"] = new(
+            [
+                _rule.Meta(NFT_META_IIF, BitConverter.GetBytes(1)).Accept(), // lo
+                Accept(NFT_META_IIFNAME, Ownership.HostPrefix),
+                Accept(NFT_META_IIFNAME, PrivateLink.GatewayPrefix),
+                .. DropPlaintext(),
+            ],
+            new(NF_INET_PRE_ROUTING, RawPriority)
+        );
+        table.Chains["quoted"] = new([.. _subnets.Select(s => Quotes(s).Drop())]);
+        table.Chains["errors"] = new([
+            Accept(NFT_META_OIFNAME, PrivateLink.GatewayPrefix),
+            .. _subnets.Select(s => From(s).Accept()),
+            .. _subnets.Select(s => To(s).Goto("quoted")),
+        ]);
+        table.Chains["send"] = new(
+            [
+                .. Icmp4Errors.Select(type => IsIcmp(PortRange.Icmp, type).Goto("errors")),
+                .. Icmp6Errors.Select(type => IsIcmp(PortRange.Icmp6, type).Goto("errors")),
+            ],
+            new(NF_INET_POST_ROUTING, 0)
+        );
+        if (_subnets.FindAll(s => s.HasNat) is { Count: > 0 } forwarded)
+        {
+            table.Chains["confine"] = Confine(forwarded);
+            table.Chains["masqueraded"] = DropMasqueraded(forwarded);
+        }
+
+        return table;
+    }
+
+    /// <summary>Only the parent diverts packets to WireGuard, but the host's routes may select another link.</summary>
+    private NftChain Confine(List<EncryptedSubnet> forwarded) =>
+        new(
+            [
+                Accept(NFT_META_OIFNAME, Ownership.HostPrefix),
+                Accept(NFT_META_OIFNAME, PrivateLink.GatewayPrefix),
+                .. forwarded
+                    .Where(s => s.Parent is not null)
+                    .Select(s => From(s).Link(NFT_META_OIFNAME, s.Parent!.Value).Accept()),
+                .. forwarded.Select(s => From(s).Goto("plaintext")),
+            ],
+            new(NF_INET_FORWARD, 0)
+        );
+
+    /// <summary>
+    /// Drops what the host would forward to another host's container under its own address, which WireGuard does not
+    /// carry. The host's own connections and those to published ports and NodePorts are not covered, and pass.
+    /// </summary>
+    private NftChain DropMasqueraded(List<EncryptedSubnet> forwarded) =>
+        new(
+            [
+                _rule.Meta(NFT_META_IIF, BitConverter.GetBytes(0)).Accept(),
+                Accept(NFT_META_OIFNAME, PrivateLink.GatewayPrefix),
+                _rule.HasBits(NFT_CT_STATUS, IPS_DST_NAT).Accept(),
+                .. _subnets.Select(s => From(s).Accept()),
+                .. forwarded.Select(s => To(s).HasBits(NFT_CT_STATUS, IPS_SRC_NAT).Drop()),
+            ],
+            new(NF_INET_POST_ROUTING, TranslatedPriority)
+        );
+
+    /// <summary>Accepts the packets of every link whose name starts with the prefix.</summary>
+    private NftRule Accept(uint key, string prefix) => _rule.Meta(key, Encoding.ASCII.GetBytes(prefix)).Accept();
 
     private IEnumerable<NftRule> DropPlaintext() =>
         [

@@ -20,9 +20,6 @@ internal sealed class OccupancyProbe(NetlinkConnection connection)
     private const int FramesPerPoll = 64;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The last /24 of the link-local range, which RFC 3927 excludes from autoconfiguration.</summary>
-    private static readonly Ip TemporarySources = Ip.Parse("169.254.255.0");
-
     /// <param name="addresses">The addresses to probe, all of the same family.</param>
     /// <exception cref="IOException">The probe cannot be sent.</exception>
     public Task<ImmutableArray<ProbeReply>> Run(
@@ -59,7 +56,9 @@ internal sealed class OccupancyProbe(NetlinkConnection connection)
 
             // The parent has no IP address (e.g. a new VLAN), so use a temporary source address. The probed host treats
             // that address as on-link and cannot reply until it knows our MAC address, so announce it by ARP.
-            source = TemporarySources.Offset((ulong)RandomNumberGenerator.GetInt32(1, byte.MaxValue));
+            source = ProbeOptions.TemporarySources.First.Offset(
+                (ulong)RandomNumberGenerator.GetInt32(1, byte.MaxValue)
+            );
             announcement = ProbeFrames.Announce(mac, source.Value);
         }
 

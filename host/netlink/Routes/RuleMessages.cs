@@ -41,7 +41,7 @@ internal static class RuleMessages
         }
 
         var source = Ip.FromBits(0, 0, (IpFamily)header.rtm_family);
-        var (priority, table, name, isOurs) = (0u, 0u, "", false);
+        var (priority, table, name, isForwarded, isOurs) = (0u, 0u, "", false, false);
         while (attributes.Next(out var attribute))
         {
             if (attribute.Type == FRA_SRC)
@@ -50,15 +50,15 @@ internal static class RuleMessages
                 priority = attribute.U32;
             else if (attribute.Type == FRA_TABLE)
                 table = attribute.U32;
-            else if (attribute.Type == FRA_OIFNAME)
-                name = attribute.Text;
+            else if (attribute.Type is FRA_IIFNAME or FRA_OIFNAME)
+                (name, isForwarded) = (attribute.Text, attribute.Type == FRA_IIFNAME);
             else if (attribute.Type == FRA_PROTOCOL)
                 isOurs = attribute.Value is [Ownership.RouteProtocol];
         }
 
         if (!isOurs || header.rtm_src_len > source.BitWidth || !LinkName.TryParse(name, out var link))
             return false;
-        rule = new(priority, Prefix.Create(source, header.rtm_src_len), link, table);
+        rule = new(priority, Prefix.Create(source, header.rtm_src_len), link, table) { IsForwarded = isForwarded };
         return true;
     }
 
@@ -84,7 +84,9 @@ internal static class RuleMessages
             writer.Address(FRA_SRC, rule.Source.First);
         writer.U32(FRA_PRIORITY, rule.Priority);
         writer.U32(FRA_TABLE, rule.Table);
-        writer.Text(FRA_OIFNAME, rule.Link.Value);
+        writer.Text(rule.IsForwarded ? FRA_IIFNAME : FRA_OIFNAME, rule.Link.Value);
+        if (rule.IsForwarded)
+            writer.U32(FRA_FWMASK, PolicyRule.TranslatedMark);
         writer.Bytes(FRA_PROTOCOL, [Ownership.RouteProtocol]);
         writer.End();
     }

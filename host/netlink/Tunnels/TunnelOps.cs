@@ -240,7 +240,13 @@ internal sealed class TunnelOps(NetlinkConnection connection, HostLinks links)
 
     private bool TryCreateLink(int index, LinkName name, Request create) =>
         links.Create(index, name, Ownership.TunnelAlias, $"ip link add {name}", create, bringUp: false) is not { } fault
-        || _requests.RecordFailure(fault.Errno, fault.Text);
+        || _requests.RecordFailure(
+            fault.Errno,
+            name == Ownership.TunnelFragmenter && fault.Errno == Errno.EOPNOTSUPP
+                ? "tunnels over IPv6 need the kernel module ipvlan, without which they drop IPv4 fragments. Run "
+                    + "'modprobe ipvlan', or set ipvland.cluster.bind to an IPv4 address on every host"
+                : fault.Text
+        );
 
     private void Remove(TunnelState actual)
     {

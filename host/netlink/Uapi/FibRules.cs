@@ -11,6 +11,7 @@ internal static class FibRules
     public const int RTNLGRP_IPV6_RULE = 19;
 
     public const ushort FRA_SRC = 2;
+    public const ushort FRA_IIFNAME = 3;
     public const ushort FRA_PRIORITY = 6;
     public const ushort FRA_FWMARK = 10;
     public const ushort FRA_TABLE = 15;

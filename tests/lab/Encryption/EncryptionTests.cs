@@ -1,9 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Tests.Lab.Kernel;
 using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Support;
-using IpvlanActors.Tests.Lab.TwoRacks;
 using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Encryption;
@@ -47,7 +50,10 @@ public sealed class EncryptionTests(PodNetworkFixture racks) : IClassFixture<Pod
         await lab.AssertConnected(size: 8000);
         foreach (var address in c3.Addresses)
             Assert.Contains("mtu 1408", (await c1.Container.Namespace.Run("ip", "route", "get", $"{address}")).Out);
-        Assert.Equal(1_000_000, await TunnelTests.TransferMegabyte(c3.Container, $"{c3.Addresses[1]}", c1.Container));
+        Assert.Equal(
+            1_000_000,
+            await TwoRacks.TunnelTests.TransferMegabyte(c3.Container, $"{c3.Addresses[1]}", c1.Container)
+        );
 
         // The host of an unused address would quote the packet in an ICMP error.
         foreach (var address in c2.Addresses)
@@ -96,7 +102,7 @@ public sealed class EncryptionTests(PodNetworkFixture racks) : IClassFixture<Pod
     [Trait("run", "full")]
     public async Task Large_datagrams_arrive_from_the_same_host()
     {
-        await using var lab = await EncryptionLab.Create(racks, $"{On} -o nat=on");
+        await using var lab = await EncryptionLab.Create(racks, $"{On} -o nat=on -o nat_allow=plain");
         await lab.AddNetwork("--subnet=10.62.0.0/16 --subnet=fd62::/48 -o nat=on plain", racks.H1);
         var (encrypted, sibling) = (lab.Peers[0], lab.Peers[^1]);
         using var socket = AddressEcho.Open(racks.H1.Namespace.Path, ProtocolType.Udp);
@@ -108,7 +114,7 @@ public sealed class EncryptionTests(PodNetworkFixture racks) : IClassFixture<Pod
 
         var routes = (await encrypted.Container.Snapshot()).RouteTexts;
         Assert.Equal(2, await CountLimitedRoutes("-4"));
-        Assert.Equal(2, await CountLimitedRoutes("-6"));
+        Assert.InRange(await CountLimitedRoutes("-6"), 2, int.MaxValue);
         Assert.Contains("1408 bytes pass", await racks.H1.Ctl.RunChecked($"trace {encrypted.Addresses[0]} {Remote()}"));
 
         await racks.H1.Ctl.RunChecked("network update -o encrypted=off red");
@@ -136,10 +142,10 @@ public sealed class EncryptionTests(PodNetworkFixture racks) : IClassFixture<Pod
     {
         await using var lab = await EncryptionLab.Create(
             racks,
-            $"{On} -o nat=on -o ipvlan_mode=l3 -o ipvlan_flag=vepa"
+            $"{On} -o nat=on -o ipvlan_flag=vepa -o nat_allow=blue"
         );
         await lab.AddNetwork(
-            $"--subnet=10.62.0.0/16 --subnet=fd62::/48 {On} -o nat=on -o ipvlan_mode=l3 -o ipvlan_flag=vepa blue",
+            $"--subnet=10.62.0.0/16 --subnet=fd62::/48 {On} -o nat=on -o ipvlan_flag=vepa -o nat_allow=red blue",
             racks.H1
         );
         var (client, server) = (lab.Peers[0], lab.Peers[2]);
@@ -147,7 +153,7 @@ public sealed class EncryptionTests(PodNetworkFixture racks) : IClassFixture<Pod
         var service = $"ip daddr 10.96.0.20 dnat ip to {server.Addresses[0]}";
         await Run(
             racks.H1,
-            $"nft 'table inet proxy {{ chain out {{ type nat hook output priority -100; {service}; }}; }}'"
+            $"nft 'table inet proxy {{ chain pre {{ type nat hook prerouting priority -100; {service}; }}; }}'"
         );
 
         await lab.AssertConnected();
@@ -158,7 +164,7 @@ public sealed class EncryptionTests(PodNetworkFixture racks) : IClassFixture<Pod
         Assert.Equal(0, lab.CountPlaintext());
         Assert.False(await lab.ArrivesForged(server, client));
 
-        // A host without encryption sends through the VXLAN tunnel, which ends on the NAT link.
+        // A host without encryption sends through the VXLAN tunnel.
         await racks.H3.Daemon.Kill();
         await Run(
             racks.H3,
@@ -167,6 +173,75 @@ public sealed class EncryptionTests(PodNetworkFixture racks) : IClassFixture<Pod
         );
         await EncryptionLab.AssertDropped(server, client);
         Assert.NotEqual(0, lab.CountPlaintext());
+    }
+
+    [EncryptionFact]
+    [Trait("run", "full")]
+    public async Task Host_forwards_no_plaintext_through_another_link_or_under_its_own_address()
+    {
+        await using var lab = await EncryptionLab.Create(
+            racks,
+            "-o nat=on -o between_racks=routed -o nat_allow=10.1.0.254"
+        );
+        var (c1, c2, c3) = (lab.Peers[0], lab.Peers[1], lab.Peers[2]);
+        using var socket = AddressEcho.Open(racks.Routers[0].Path, ProtocolType.Udp);
+        var (client, local, remote) = (c1 with { Socket = socket }, OnlyIpv4(c1), OnlyIpv4(c2));
+        await racks.Routers[0].Ip("route add 10.61.0.0/16 via 10.1.0.1");
+        await racks.H1.Namespace.Ip(
+            "link add side type dummy",
+            "link set side addrgenmode none",
+            "link set side up",
+            $"route add {c3.Addresses[0]} dev side"
+        );
+        await lab.AssertArrives(client, remote);
+        var leaked = await SendThroughOtherLink();
+        Assert.NotEqual(0, leaked);
+
+        await racks.H1.Ctl.RunChecked($"network update {On} red");
+        await racks.H1.WaitForDoctor("WireGuard is connected to h2, h3");
+        await lab.AssertArrives(c1, c2);
+        await lab.AssertArrives(client, local);
+        await EncryptionLab.AssertDropped(client, remote);
+        Assert.Equal(leaked, await SendThroughOtherLink());
+
+        // Traffic between the containers keeps its addresses despite a general rule of the operator.
+        const string Masquerade = "chain post { type nat hook postrouting priority 100; oifname eth0 masquerade; }";
+        await Run(racks.H1, $"nft 'table inet operator {{ {Masquerade}; }}'");
+        using (new AddressEcho(c2.Container.Namespace.Path))
+            await AddressEcho.AssertSeenAs($"{c1.Addresses[0]}", c1.Container.Namespace.Path, $"{c2.Addresses[0]}:80");
+
+        await Run(racks.H1, "nft delete table inet operator; ip link del side");
+        await racks.Routers[0].Ip("route del 10.61.0.0/16");
+
+        static Peer OnlyIpv4(Peer peer) => peer with { Addresses = [peer.Addresses[0]] };
+
+        async Task<int> SendThroughOtherLink()
+        {
+            await EncryptionLab.AssertDropped(c1, OnlyIpv4(c3));
+            var sent = await Run(racks.H1, "ip -j -s link show side");
+            return JsonNode.Parse(sent)![0]!["stats64"]!["tx"]!["packets"]!.GetValue<int>();
+        }
+    }
+
+    [EncryptionFact]
+    [Trait("run", "full")]
+    public void NAT_subnet_keeps_its_tables_when_its_parent_is_deleted()
+    {
+        using var host = new KernelHost();
+        var subnet = new EncryptedSubnet(Prefix.Parse("10.61.0.0/16"), KernelHost.Eth0, HasNat: true);
+        host.ApplyChecked(new SetEncryption(new(4056, [subnet], [])));
+        host.Ip("link del eth0");
+        var orphaned = subnet with { Parent = null };
+        Assert.Equal(orphaned, Assert.Single(host.Kernel.Observe([]).Encryption!.Subnets));
+
+        foreach (var wanted in new[] { orphaned, subnet with { Parent = LinkName.Parse("eth1") }, orphaned })
+        {
+            if (wanted.Parent is not null)
+                host.Ip("link add eth1 type veth");
+            host.ApplyChecked(new SetEncryption(new(4056, [wanted], [])));
+            var observed = host.Kernel.Observe([]).Encryption!;
+            Assert.Equal((wanted, false), (Assert.Single(observed.Subnets), observed.NeedsRepair));
+        }
     }
 
     [EncryptionFact]

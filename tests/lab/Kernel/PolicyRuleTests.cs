@@ -23,6 +23,10 @@ public sealed class PolicyRuleTests : IDisposable
             PolicyRule.Lookup(PolicyRule.AnySource(IpFamily.V4), Ownership.TunnelBridge, Ownership.FragmentTable),
             PolicyRule.Reject(PolicyRule.AnySource(IpFamily.V6), KernelHost.Eth0),
             PolicyRule.Lookup(Subnet, KernelHost.Eth0, Ownership.GetParentTable(int.MaxValue)),
+            PolicyRule.Lookup(Subnet, KernelHost.Eth0, Ownership.FragmentTable) with
+            {
+                IsForwarded = true,
+            },
         ];
         var route = Route.Unreachable(Subnet, Ownership.PolicyMetric) with
         {

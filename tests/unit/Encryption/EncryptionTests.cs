@@ -118,6 +118,33 @@ public sealed class EncryptionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Internal_NAT_network_can_be_encrypted()
+    {
+        var create = TestNode.BuildCreate(
+            "inner",
+            "10.2.0.0/24",
+            ("parent", "eth0"),
+            ("nat", "on"),
+            ("encrypted", "on")
+        );
+        await Node.AssertSuccess<NetworkReply>(create with { Request = create.Request with { Internal = true } });
+        await Node.Reconcile();
+
+        Assert.NotNull(_api.Host.Kernel.Observe([]).Encryption!.FindSubnet(I("10.2.0.9")));
+    }
+
+    [Fact]
+    public void Only_a_NAT_subnet_stays_protected_while_its_parent_is_missing()
+    {
+        EncryptedSubnet nat = new(P("10.2.0.0/24"), Link("eth9"), HasNat: true);
+        var desired = new DesiredWireGuard(new(4056, [nat, new(Block, Link("eth9"), HasNat: false)], []));
+
+        var op = Assert.Single(desired.Diff(ObservedKernel.Empty, new HashSet<LinkName>()).BeforeRoutes);
+
+        Assert.Equal(nat with { Parent = null }, Assert.Single(((SetEncryption)op).Encryption!.Subnets));
+    }
+
+    [Fact]
     public void Silent_host_keeps_its_key_but_never_gets_that_of_a_blocks_previous_owner()
     {
         var installed = Peer(HostB, key: 1);

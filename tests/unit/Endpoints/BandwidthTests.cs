@@ -103,6 +103,14 @@ public sealed class BandwidthTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task NAT_network_supports_ingress_limits_whichever_mode_it_names()
+    {
+        await _node.Create("shop", "10.1.0.0/16", ("parent", "eth0"), ("nat", "on"), ("ipvlan_mode", "l3s"));
+        await _node.AssertSuccess<EndpointReply>(Join(100 * Mega, 0, 0, 0) with { Network = "shop" });
+        Assert.Equal(new Bandwidth(Limits.Ingress, null), ObserveLimits());
+    }
+
+    [Fact]
     public async Task L3S_supports_only_egress_limits()
     {
         await _node.Create("strict", "10.1.0.0/16", ("parent", "eth0.7"), ("ipvlan_mode", "l3s"));

@@ -21,6 +21,14 @@ public class BlockProbeTests
     }
 
     [Fact]
+    public void Gateway_of_a_NAT_network_is_not_probed()
+    {
+        var spec = Spec("10.1.0.0/24", "parent=eth0 nat=on");
+        spec = spec with { Subnets = [spec.Subnets[0] with { Gateway = I("10.1.0.1") }] };
+        Assert.Equal([I("10.1.0.2"), I("10.1.0.3")], BlockProbe.SelectAddresses(P("10.1.0.0/30"), null, spec));
+    }
+
+    [Fact]
     public void Last_address_of_a_subnet_is_not_probed() =>
         Assert.Equal(
             [I("10.1.0.252"), I("10.1.0.253"), I("10.1.0.254")],

@@ -31,6 +31,31 @@ public sealed class PolicyRoutingTests
     }
 
     [Fact]
+    public void NAT_containers_use_the_tunnel_to_a_remote_host_only_for_untranslated_packets()
+    {
+        var desired = GetDesired(new("parent=eth0 nat=on"), NewHost);
+        Assert.Equal(GetPolicyRoutes(GetDesired(new(), NewHost)), GetPolicyRoutes(desired));
+        Assert.Equal(
+            $"pref 32765 from 10.1.0.0/16 fwmark 0/0x100000 iif {PrivateLink.GetGatewayName(Network('1'))} "
+                + "lookup 2130000002 proto 213",
+            Assert.Single(desired.Rules).ToString()
+        );
+    }
+
+    [Fact]
+    public void IPv6_of_an_L3_network_is_kept_from_the_gateway_of_a_NAT_network_that_stays_unconfined()
+    {
+        var scene = new RouteScene();
+        var spec = Spec("fd09::/64", "parent=eth0 nat=on");
+        scene.Attach(Network('2'), spec, new BlockReceived(At(), P("fd09::40/122"), 1));
+        var desired = GetDesired(scene);
+
+        var exception = Assert.Single(desired.Routes, r => r.Table != 0);
+        Assert.Equal((RouteKind.Unreachable, P("fd09::/64")), (exception.Kind, exception.Destination));
+        Assert.Equal(P("2001:db8::/64"), Assert.Single(desired.Rules).Source);
+    }
+
+    [Fact]
     public void Neighbour_is_tunnelled_on_request_through_a_gateway_that_is_not_its_address()
     {
         var scene = new RouteScene("parent=eth0 ipvlan_mode=l3 within_rack=tunnel")

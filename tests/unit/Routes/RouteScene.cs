@@ -59,6 +59,12 @@ internal sealed class RouteScene
     public void ApplyEvents(params HostNetworkEvent[] events) =>
         View = events.Aggregate(View, (view, e) => view.Apply(_persistenceId, e));
 
+    /// <summary>Attaches another network to eth0.</summary>
+    public void Attach(NetworkId id, NetworkSpec spec, params HostNetworkEvent[] events) =>
+        View = events
+            .Prepend(new NetworkAttached(At(), id, spec, ParentLink.Given(Link("eth0")), Noon))
+            .Aggregate(View, (view, e) => view.Apply(PersistenceIds.HostNetwork(HostA, id), e));
+
     public void SetOwner(Prefix block, HostId host, long epoch, bool isOffered = false) =>
         Set(block, new(host, epoch, isOffered));
 
