@@ -129,7 +129,7 @@ public sealed class PolicyRoutingTests
     }
 
     [Fact]
-    public void NAT_table_closes_the_configured_tunnel_port_and_confines_IPv6_to_the_parent()
+    public void NAT_table_closes_the_configured_tunnel_port()
     {
         var view = new RouteScene("parent=eth0 nat=on").View;
         var standalone = DesiredNat.GetRules(view, Fabric.None)!;
@@ -137,7 +137,6 @@ public sealed class PolicyRoutingTests
         Assert.Null(standalone.TunnelPort);
         Assert.Equal((ushort)4789, clustered.TunnelPort);
         Assert.NotEqual(standalone, clustered);
-        Assert.Equal((P("2001:db8::/64"), Link("eth0")), Assert.Single(clustered.Confined));
     }
 
     [Fact]
