@@ -36,6 +36,7 @@ public sealed class LinuxKernel : IKernel
     private readonly NeighbourProber _neighbours;
     private readonly TunnelOps _tunnels;
     private readonly NatTable _nat;
+    private readonly GatewayNeighbours _gatewayNeighbours;
     private readonly LinkAddressFinder _addresses;
 
     /// <param name="asMacvlan">Creates macvlan links instead, for benchmarks on kernels without ipvlan.</param>
@@ -53,6 +54,7 @@ public sealed class LinuxKernel : IKernel
         _routes = new(_connection);
         _neighbours = new(_connection);
         _nat = new(_connection);
+        _gatewayNeighbours = new(_connection);
         _tunnels = new(_connection, _links);
     }
 
@@ -125,7 +127,7 @@ public sealed class LinuxKernel : IKernel
             Tunnels = tunnels,
             Encryption = new EncryptionOps(_connection).Read(links),
             PrivateLinks = [.. new PrivateLinkOps(_connection, _links).Read(links, addresses)],
-            GatewayNeighbours = [.. new GatewayNeighbours(_connection).Read(links)],
+            GatewayNeighbours = [.. _gatewayNeighbours.Read(links)],
             Hairpins = [.. HairpinOps.Read(_connection.Host, links)],
             Rules = [.. RuleMessages.ReadAll(_connection.Host)],
             ForeignRoutes =
@@ -224,6 +226,7 @@ public sealed class LinuxKernel : IKernel
     {
         _neighbours.Dispose();
         _nat.Dispose();
+        _gatewayNeighbours.Dispose();
         _addresses.Dispose();
         _connection.Dispose();
     }
@@ -352,8 +355,8 @@ public sealed class LinuxKernel : IKernel
             CreateRuntimeLink o => _links.Create(o),
             CreateNatLink o => new NatLink(_connection, _links, _guard).Create(o),
             SetPrivateLink o => new PrivateLinkOps(_connection, _links).Set(o),
-            SetGatewayNeighbour o => new GatewayNeighbours(_connection).Set(o),
-            DeleteGatewayNeighbour o => new GatewayNeighbours(_connection).Delete(o),
+            SetGatewayNeighbour o => _gatewayNeighbours.Set(o),
+            DeleteGatewayNeighbour o => _gatewayNeighbours.Delete(o),
             SetHairpin o => HairpinOps.Set(_connection, _links, o),
             SetEncryption o => new EncryptionOps(_connection).Set(o, _links),
             SetNat o => _nat.Set(o),

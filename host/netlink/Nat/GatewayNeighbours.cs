@@ -5,8 +5,11 @@ using IpvlanActors.Netlink.Occupancy;
 namespace IpvlanActors.Netlink.Nat;
 
 /// <summary>Reads and writes the permanent neighbour entries of gateway links.</summary>
-internal sealed class GatewayNeighbours(NetlinkConnection connection)
+internal sealed class GatewayNeighbours(NetlinkConnection connection) : IDisposable
 {
+    /// <summary>The socket of the last announcement. Closing one waits for RCU, so it is reused.</summary>
+    private (int Link, PacketSocket Socket)? _announcer;
+
     public IEnumerable<GatewayNeighbour> Read(List<ObservedLink> links)
     {
         var networks = links
@@ -59,6 +62,12 @@ internal sealed class GatewayNeighbours(NetlinkConnection connection)
         return Execute(op, (ref writer, sequence) => NeighbourMessages.Delete(ref writer, sequence, index, address));
     }
 
+    public void Dispose()
+    {
+        _announcer?.Socket.CloseInBackground();
+        _announcer = null;
+    }
+
     private static string Format(ulong mac) =>
         MacAddresses.Format(Enumerable.Range(0, MacAddresses.Length).Reverse().Select(n => (byte)(mac >> (8 * n))));
 
@@ -68,14 +77,20 @@ internal sealed class GatewayNeighbours(NetlinkConnection connection)
     /// <summary>Updates the entries that the containers already have for the address.</summary>
     private void Announce(int index, Ip address, string mac)
     {
-        var socket = connection.RunInHost(() => PacketSocket.Open(index, etherType: 0));
         try
         {
-            socket.Send(ProbeFrames.Claim(MacAddresses.ToBytes(mac), address));
+            if (_announcer?.Link != index)
+            {
+                Dispose();
+                _announcer = (index, connection.RunInHost(() => PacketSocket.Open(index, etherType: 0)));
+            }
+
+            _announcer!.Value.Socket.Send(ProbeFrames.Claim(MacAddresses.ToBytes(mac), address));
         }
-        finally
+        catch (NetlinkException)
         {
-            socket.CloseInBackground();
+            // The link is down, or the daemon lacks CAP_NET_RAW. Outdated entries then expire within a minute.
+            Dispose();
         }
     }
 }
