@@ -1,6 +1,5 @@
 using System.Text.Json;
 using IpvlanActors.Api;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Cni;
@@ -35,12 +34,8 @@ internal sealed record ExpectedNetwork(
         var options = NetworkOptionKeys.Read(root);
         if (configuration.IsCreatedOnFirstUse)
         {
-            var nat = options.GetValueOrDefault("nat", "");
-            var mode =
-                nat is CniConventions.FullNat or CniConventions.OnlyNat ? "l3"
-                : BooleanText.Parse(nat) == true ? "l3s"
-                : "l2";
-            options.TryAdd("ipvlan_mode", mode);
+            if (!CniConventions.IsNat(options.GetValueOrDefault("nat")))
+                options.TryAdd("ipvlan_mode", "l2");
             if (!options.ContainsKey("parent"))
                 options["parent"] = configuration.GetDefaultMaster(isCheck);
         }

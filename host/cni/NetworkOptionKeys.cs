@@ -1,4 +1,5 @@
 using System.Text.Json;
+using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Cni;
 
@@ -93,9 +94,10 @@ internal static class NetworkOptionKeys
     public static string GetModeOption(string mode) =>
         mode is "bridge" or "private" or "vepa" or "passthru" ? "macvlan_mode" : "ipvlan_mode";
 
+    /// <summary>Returns whether containers have MAC addresses of their own, as with macvlan or NAT.</summary>
     /// <param name="find">Returns an option's value, or an empty string or null if it is not set.</param>
     public static bool HasOwnMacs(Func<string, string?> find) =>
-        find("link") == "macvlan" || find("macvlan_mode") is { Length: > 0 };
+        find("link") == "macvlan" || find("macvlan_mode") is { Length: > 0 } || CniConventions.IsNat(find("nat"));
 
     private static string ReadText(JsonElement root, string name, bool isYesNo = false) =>
         root.Get(name) switch

@@ -5,7 +5,7 @@ internal static class RequestedMac
 {
     private const string ArgumentPrefix = "MAC=";
 
-    /// <param name="hasOwnMacs">Returns whether the network has <c>link=macvlan</c>. It may query the daemon.</param>
+    /// <param name="hasOwnMacs">Returns whether the network has macvlan links. It may query the daemon.</param>
     /// <returns>The address, or null if none is requested or the network cannot have one.</returns>
     /// <exception cref="CniException">The runtime requests an address for an ipvlan link.</exception>
     public static string? Read(Configuration configuration, string args, Func<bool> hasOwnMacs)

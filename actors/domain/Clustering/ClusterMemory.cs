@@ -1,9 +1,15 @@
+using System.Text.Json.Serialization;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Clustering;
 
 /// <summary>A host and its last known cluster address. The address is empty if the host was never seen.</summary>
-public sealed record KnownMember(HostId Host, string Name, string Address);
+public sealed record KnownMember(HostId Host, string Name, string Address)
+{
+    /// <summary>The major version of ipvland with which this host last saw it, or 0 if that is unknown.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int MajorVersion { get; init; }
+}
 
 /// <summary>
 /// The cluster state that a host persists, so that it rejoins after a restart instead of founding a new cluster.
@@ -27,9 +33,11 @@ public sealed record ClusterMemory(Guid Id, long Term, ValueList<KnownMember> Me
 
     /// <param name="hosts">The registered hosts.</param>
     /// <param name="currentAddresses">Current member addresses. Other hosts keep their previous address.</param>
+    /// <param name="currentVersions">Current members' major versions. Other hosts keep their previous one.</param>
     public ImmutableArray<KnownMember> MergeMembers(
         IEnumerable<KeyValuePair<HostId, KnownHost>> hosts,
-        IReadOnlyDictionary<HostId, string> currentAddresses
+        IReadOnlyDictionary<HostId, string> currentAddresses,
+        IReadOnlyDictionary<HostId, int> currentVersions
     ) =>
         [
             .. hosts
@@ -37,9 +45,14 @@ public sealed record ClusterMemory(Guid Id, long Term, ValueList<KnownMember> Me
                 .Select(h => new KnownMember(
                     h.Key,
                     h.Value.Name,
-                    currentAddresses.GetValueOrDefault(h.Key) ?? GetAddress(h.Key)
-                )),
+                    currentAddresses.GetValueOrDefault(h.Key) ?? Find(h.Key)?.Address ?? ""
+                )
+                {
+                    MajorVersion = currentVersions.TryGetValue(h.Key, out var major)
+                        ? major
+                        : Find(h.Key)?.MajorVersion ?? 0,
+                }),
         ];
 
-    private string GetAddress(HostId host) => Members.FirstOrDefault(m => m.Host == host)?.Address ?? "";
+    private KnownMember? Find(HostId host) => Members.FirstOrDefault(m => m.Host == host);
 }

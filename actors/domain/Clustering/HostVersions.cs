@@ -14,6 +14,9 @@ public static class HostVersions
     /// <summary>Returns whether a registry of this version refuses the requests of outdated hosts.</summary>
     public static bool RefusesOutdated(Version? version) => version >= FirstToRefuse;
 
+    /// <summary>Returns whether a host of this major version has NAT networks on a private link.</summary>
+    public static bool HasPrivateLinks(int major) => major >= 2;
+
     public static string DescribeOutdated(string address, Version? version) =>
         $"the host at {address} runs {(version is null ? "an ipvland" : $"ipvland {version}, which is")} older than "
         + $"{Oldest}, and cannot share a cluster with version {Own}";

@@ -44,6 +44,10 @@ public sealed record EndpointState(
     /// <summary>Returns the link's MTU, or null to inherit the parent's. Settings override the lease.</summary>
     public int? GetMtu(NetworkSpec network) => Spec.Mtu ?? network.Settings.Mtu ?? Lease?.Mtu;
 
+    /// <summary>Returns the MAC address of the endpoint's link, or null if it shares its parent's.</summary>
+    public string? GetMac(NetworkSpec network) =>
+        network.HasNat && !Addresses.IsEmpty ? Nat.PrivateLink.GetMac(Spec, Addresses) : Spec.Mac;
+
     public bool Exists => Stage is not (EndpointStage.None or EndpointStage.Removed);
 
     public bool IsJoined => Stage == EndpointStage.Joined;

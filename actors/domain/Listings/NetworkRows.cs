@@ -29,6 +29,9 @@ public sealed record NetworkSummary(
     /// <summary>The option <c>policy</c>: <c>open</c>, <c>audit</c> or <c>closed</c>.</summary>
     public string Policy { get; init; } = "open";
 
+    /// <summary>Whether the option <c>nat</c> is on. The mode then only shows that the network is routed.</summary>
+    public bool Nat { get; init; }
+
     /// <summary>Whether the option <c>encrypted</c> is on.</summary>
     public bool Encrypted { get; init; }
 

@@ -75,15 +75,16 @@ public static class MacRules
         mac?.StartsWith(Prefix, StringComparison.Ordinal) == true ? mac : null;
 
     /// <summary>Returns why a link cannot have the address that a user has specified, or null.</summary>
-    /// <param name="parent">The parent link on this host, or null if it is unknown.</param>
+    /// <param name="parent">The parent link on this host, or with NAT the gateway. Null if it is unknown.</param>
     public static Refusal? Check(string text, NetworkSpec network, ObservedLink? parent)
     {
-        if (!network.HasOwnMacs)
+        if (network.LinkType.SharesParentMac)
         {
             return new(
                 RefusalCodes.OptionInvalid,
                 "ipvlan interfaces do not support custom mac address assignment: they share the parent's MAC "
-                    + $"address. Remove {text} from the request, or use a network with '-o link=macvlan'."
+                    + $"address. Remove {text} from the request, or use a network with '-o link=macvlan' or "
+                    + "'-o nat=on'."
             );
         }
 
@@ -92,7 +93,8 @@ public static class MacRules
             null => "expected six pairs of hexadecimal digits",
             "00:00:00:00:00:00" => "it is all zeros",
             var mac when (MacAddresses.ToBytes(mac)[0] & 1) == 1 => "an odd first byte means multicast",
-            var mac when mac == parent?.Mac => $"it belongs to the parent {parent.Name}",
+            var mac when mac == parent?.Mac =>
+                $"it belongs to the {(network.HasNat ? "gateway" : "parent")} {parent.Name}",
             _ => null,
         };
         return problem is null

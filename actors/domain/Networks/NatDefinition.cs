@@ -81,7 +81,7 @@ public static class NatDefinition
             : options.Add(NetworkOptions.Dns.Key, "on");
     }
 
-    private static NetworkSpec WithOptions(NetworkSpec spec, ImmutableSortedDictionary<string, string> options) =>
+    internal static NetworkSpec WithOptions(NetworkSpec spec, ImmutableSortedDictionary<string, string> options) =>
         spec with
         {
             Options = options,

@@ -49,7 +49,7 @@ public sealed record NetworkSpec(
     public LinkType LinkType =>
         ParentLinkType ?? new LinkType.Macvlan(SiblingsPassHost ? MacvlanMode.Private : MacvlanMode.Bridge);
 
-    /// <summary>The type of the links on the parent, or null with NAT, whose containers are on a private link.</summary>
+    /// <summary>The type of the links on the parent, or null with NAT, which has none there.</summary>
     [JsonIgnore]
     public LinkType? ParentLinkType => GetParentLinkType(Options, Mode, Flag);
 

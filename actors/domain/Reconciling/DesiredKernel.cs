@@ -154,7 +154,8 @@ public sealed record DesiredKernel(
             )
             : null;
 
-    private static LinkName GetLowerLink(NetworkId network, NetworkSpec spec, ParentLink parent) =>
+    /// <summary>Returns the link on which the host creates the links of a network's containers.</summary>
+    public static LinkName GetLowerLink(NetworkId network, NetworkSpec spec, ParentLink parent) =>
         spec.HasNat ? PrivateLink.GetEndName(network) : parent.Name;
 
     private static EndpointSpec GetLinkSpec(EndpointState endpoint, NetworkSpec spec) =>

@@ -18,14 +18,17 @@ public static class CniConventions
     /// <summary>The IPAM type that selects cluster allocation instead of a delegated plugin.</summary>
     public const string BuiltInIpam = "ipvland";
 
-    /// <summary>The value of the option <c>nat</c> that selects L3 mode and sets up forwarding.</summary>
+    /// <summary>A spelling of <c>nat=on</c> that selects L3 mode on a host of version 1.2.</summary>
     public const string FullNat = "full";
 
-    /// <summary>Like <see cref="FullNat"/>, but machines outside the cluster reach only published ports.</summary>
+    /// <summary>Like <see cref="FullNat"/>, but such a host also closes unpublished ports.</summary>
     public const string OnlyNat = "only";
 
     /// <summary>The start of an endpoint's name if its network has the name of the CNI configuration.</summary>
     public const string EndpointPrefix = "cni.";
+
+    /// <summary>Returns whether a value of the option <c>nat</c> turns it on.</summary>
+    public static bool IsNat(string? value) => value is FullNat or OnlyNat || BooleanText.Parse(value ?? "") == true;
 
     /// <summary>Returns the start of an endpoint's name if its network has another name.</summary>
     public static string GetQualifiedPrefix(string configuration) => $"cni-{EscapeDots(configuration)}.";

@@ -192,8 +192,10 @@ internal sealed class ApplyNetworksHandler(CommandContext context)
     {
         var (kernel, view) = (await context.Kernel.GetLinks(), context.Models.View.Current);
         var errors = new List<Refusal>();
-        foreach (var (action, id, spec) in GetChanges(plan))
+        var older = KnownMembers.GetOlderHostRules(context.Models);
+        foreach (var step in GetChanges(plan))
         {
+            var (action, id, spec) = step;
             if (action == ApplyAction.Remove)
             {
                 view = view.With(id, HostNetworkDecider.Initial);
@@ -203,7 +205,12 @@ internal sealed class ApplyNetworksHandler(CommandContext context)
             var auto = context.Services.GetAutoParent(spec, context.Node.HostName, context.Node.Fabric, kernel);
             var (parent, refusal) = AttachRules.Check(id, spec, context.Node.HostName, auto, view, kernel);
             if (parent is not null && action == ApplyAction.Create)
-                refusal = await ParentCheck.Run(context.Kernel, parent, spec);
+            {
+                var rules = older is null ? null : older with { View = view };
+                spec = rules?.Adapt(id, spec, parent, step.Definition!) ?? spec;
+                refusal = await ParentCheck.Run(context.Kernel, parent, spec) ?? rules?.Check(id, spec, parent);
+            }
+
             if (parent is not null && refusal is null)
                 view = view.With(id, HostNetworkDecider.Initial).WithAttaching(id, spec, parent);
             else if (action == ApplyAction.Create) // CheckUpdates reports the errors of updates.

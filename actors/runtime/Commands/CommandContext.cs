@@ -102,8 +102,9 @@ public sealed record CommandContext
     internal async Task<EndpointReply> AddLinkDetails(EndpointReply reply)
     {
         var network = Models.View.Current.Networks.GetValueOrDefault(reply.Endpoint.Network);
-        if (network is not { Spec: { } spec, Parent.Name: var parent })
+        if (network is not { Spec: { } spec, Parent: { } chosen })
             return reply;
+        var parent = DesiredKernel.GetLowerLink(network.Network, spec, chosen);
         var link = reply.Endpoint is { Parent: { } sandboxParent, Sandbox: { } sandbox }
             ? (await Kernel.ReadSandbox(sandbox)).Link(sandboxParent)
             : Models.Kernel.Current.Observed.Link(parent) ?? await Kernel.Find(parent);
@@ -111,7 +112,7 @@ public sealed record CommandContext
             ? reply
             : reply with
             {
-                Mac = reply.Endpoint.Spec.Mac ?? link.Mac,
+                Mac = reply.Endpoint.GetMac(spec) ?? link.Mac,
                 Mtu = reply.Endpoint.GetMtu(spec) ?? link.Mtu,
             };
     }

@@ -113,14 +113,13 @@ internal sealed class CreateNetworkHandler(CommandContext context)
         // Validate before writing to any journal, so that common errors have no side effects.
         var id = command.Id ?? NetworkId.From(Guid.NewGuid());
         var kernel = await context.Kernel.GetLinks();
-        var (spec, refusals) = await Check(request, id, kernel);
-        if (spec is null)
+        var (stored, refusals) = await Check(request, id, kernel);
+        if (NetworkSpecReader.Read(request).Spec is not { } spec) // Comparisons ignore the defaults that are stored.
+            return new Refused(refusals);
+        if (stored is null)
         {
-            return
-                command.SharedAs is { } returning
-                && NetworkSpecReader.Read(request).Spec is { } original
-                && context.SharedNetworks.IsOriginalOfUpdated(original)
-                ? await context.SharedNetworks.Join(request, original, parent: "", returning, refusals[0])
+            return command.SharedAs is { } returning && context.SharedNetworks.IsOriginalOfUpdated(spec)
+                ? await context.SharedNetworks.Join(request, spec, parent: "", returning, refusals[0])
                 : new Refused(refusals);
         }
 
@@ -135,11 +134,7 @@ internal sealed class CreateNetworkHandler(CommandContext context)
 
         var avoid = spec.WantsDefaultSubnet ? context.GetLocalPrefixes(kernel) : [];
         var granted = await AskRegistry(
-            new(context.Now(), id, NatDefinition.WithDefaults(spec), avoid)
-            {
-                Pools = context.Node.Pools,
-                Compared = compared,
-            }
+            new(context.Now(), id, stored, avoid) { Pools = context.Node.Pools, Compared = compared }
         );
         if (
             granted.Refusal is { Code: RefusalCodes.NetworkDiffers }
@@ -195,6 +190,7 @@ internal sealed class CreateNetworkHandler(CommandContext context)
         return spec is null ? new Refused(refusals) : new NetworkReply(id, spec.Name);
     }
 
+    /// <returns>The definition to store, or null and at least one refusal.</returns>
     private async Task<(NetworkSpec? Spec, ImmutableArray<Refusal> Refusals)> Check(
         NetworkRequest request,
         NetworkId id,
@@ -215,6 +211,13 @@ internal sealed class CreateNetworkHandler(CommandContext context)
             kernel
         );
         refusal ??= await ParentCheck.Run(context.Kernel, parent!, spec);
+        spec = NatDefinition.WithDefaults(spec);
+        if (refusal is null && KnownMembers.GetOlderHostRules(context.Models) is { } older)
+        {
+            spec = older.Adapt(id, spec, parent, request);
+            refusal = older.Check(id, spec, parent);
+        }
+
         return refusal is null ? (spec, []) : (null, [refusal]);
     }
 

@@ -28,7 +28,7 @@ internal sealed class JoinAdmission
     {
         (_context, _stopped) = (context, stopped);
         _ports = new(context.Node, context.Kernel);
-        _macs = new(context, mac => Claims.Any(c => c.Mac == mac));
+        _macs = new(context, () => Claims);
     }
 
     /// <summary>A claim ends after the view shows its endpoint, so read the claims before the view.</summary>
@@ -125,7 +125,7 @@ internal sealed class JoinAdmission
         lock (_lock)
         {
             var claim = ticket.Claim with { Mac = mac };
-            if (claim.HasMacConflict(Claims))
+            if (claim.HasMacConflict(Claims.Where(c => _macs.GetSegment(c.Network) == _macs.GetSegment(claim.Network))))
                 return false;
             ticket.Claim = claim;
             return true;

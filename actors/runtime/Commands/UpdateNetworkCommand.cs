@@ -116,10 +116,15 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
         var (next, refusals) = NetworkEditor.Apply(current, command.Change);
         if (next is null)
             return new Refused(refusals);
-        var reply = new NetworkUpdatedReply(id, current.Name, SpecChange.Between(current, next))
+        var changes = SpecChange.Between(current, next);
+        if (KnownMembers.GetOlderHostRules(context.Models) is { } older)
         {
-            Revision = current.Revision,
-        };
+            if (older.CheckUpdate(id, current, next, HasEndpoints(id)) is { } unsupported)
+                return unsupported;
+            changes = changes.AddRange(OlderHostRules.GetSpellingChanges(current, next));
+        }
+
+        var reply = new NetworkUpdatedReply(id, current.Name, changes) { Revision = current.Revision };
         var docker = new DockerUpdate(
             current,
             next,
@@ -153,6 +158,12 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
         {
             Text = $"{refusal.Text} Turning NAT off selects L2 mode, unless you add '-o ipvlan_mode=l3'.",
         };
+    }
+
+    private bool HasEndpoints(NetworkId id)
+    {
+        var key = context.Models.Catalogue.Current.GetKey(id);
+        return context.Models.Directory.Current.All.Any(e => e.Network == key);
     }
 
     private IEnumerable<string> WarnAboutOtherHosts(NetworkSpec current, NetworkSpec next) =>

@@ -129,6 +129,7 @@ internal sealed class PastListingBuilder
                     ?? NetworkNames.GetDisplayName(network.Key, spec.Name, _models),
                 Labels = spec.Labels,
                 Policy = PolicyOption.GetValue(spec),
+                Nat = spec.HasNat,
                 Encrypted = spec.IsEncrypted,
             },
         ];

@@ -210,7 +210,11 @@ internal sealed class HostActor(NodeContext node)
 
         // The cluster's first host may have no member list yet. Record it, so that it can re-form the cluster later.
         if (members.IsEmpty && _accepted && node.ReadModels.Cluster.Current.Members is [{ IsSelf: true } self])
-            members = [new(node.Host, node.HostName, KnownMembers.HostPort(self.Address))];
+        {
+            var address = KnownMembers.HostPort(self.Address);
+            members = [new(node.Host, node.HostName, address) { MajorVersion = self.Version?.Major ?? 0 }];
+        }
+
         if (hasCurrentMembers || cluster != default)
             Remember(new(node.Now(), cluster, term, members) { Voters = voters }, static _ => { });
     }

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Macvlan;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Runtime.Networks;
@@ -9,7 +10,8 @@ namespace IpvlanActors.Runtime.Macvlan;
 /// <remarks>
 /// Each host's journal is the authority for its own endpoints. The directory and the <see cref="MacClaims"/> only name
 /// the hosts to ask. A join holds an address on its own host before it claims it from the registry's host, so the later
-/// of two claimants finds the earlier.
+/// of two claimants finds the earlier. A NAT network is a segment of its own on each host, so a fixed address there
+/// needs no other host.
 /// </remarks>
 internal sealed class MacChooser
 {
@@ -19,25 +21,33 @@ internal sealed class MacChooser
     private readonly CommandContext _context;
     private readonly MacClaims _claims = new();
 
-    /// <param name="isHeld">Returns whether a join in progress on this host holds an address.</param>
-    public MacChooser(CommandContext context, Func<string, bool> isHeld)
+    /// <param name="getClaims">Returns the claims of the joins in progress on this host.</param>
+    public MacChooser(CommandContext context, Func<JoinClaim[]> getClaims)
     {
         _context = context;
         context.Node.Queries.Register<MacQuery, MacReply>(
             async (query, _) =>
                 query.Claimant is { } host
                     ? new MacReply("", Claim(query.Mac, host))
-                    : new MacReply(isHeld(query.Mac) ? "a starting container" : await FindHolder(query.Mac) ?? "", [])
+                    : new MacReply(
+                        IsHeld(query.Mac) ? "a starting container" : await FindHolder(query.Mac, null) ?? "",
+                        []
+                    )
         );
+
+        bool IsHeld(string mac) => getClaims().Any(c => c.Mac == mac && GetSegment(c.Network) is null);
     }
 
     private ReadModels Models => _context.Models;
 
     private TimeSpan Now => _context.Node.Clock.GetElapsedTime(0);
 
+    /// <summary>Returns the network if it has NAT, or null for the LAN. An address is unique in its segment.</summary>
+    public NetworkId? GetSegment(NetworkId network) => Models.GetSpec(network) is { HasNat: true } ? network : null;
+
     /// <param name="name">The endpoint's name. An existing endpoint with that name keeps its address.</param>
     /// <param name="tryHold">Replaces the address that the join holds, unless another join holds the new one.</param>
-    /// <returns>The address, which is null on an ipvlan network, or a refusal.</returns>
+    /// <returns>The address, which is null if none has to be stored, or a refusal.</returns>
     public async Task<(string? Mac, Refusal? Refusal)> Choose(
         MacRequest request,
         string name,
@@ -50,7 +60,16 @@ internal sealed class MacChooser
             return (null, AddressAllocator.NotAttached);
         if (request.Fixed is { } text)
         {
-            var parent = network.Parent is { } link ? Models.Kernel.Current.Observed.Link(link.Name) : null;
+            var kernel = Models.Kernel.Current.Observed;
+            var parent = network.Parent is { } link ? kernel.Link(link.Name) : null;
+            if (spec.HasNat)
+            {
+                // 'podman network reload' requests a container's last address, which in version 1.2 was the parent's.
+                if (parent is not null && MacAddresses.Normalize(text) == parent.Mac)
+                    return default;
+                parent = kernel.Link(PrivateLink.GetGatewayName(request.Network));
+            }
+
             if (MacRules.Check(text, spec, parent) is { } invalid)
                 return (null, invalid);
             request = request with { Fixed = MacAddresses.Normalize(text) };
@@ -59,10 +78,10 @@ internal sealed class MacChooser
         var id = network.FindHolderByName(name) ?? request.Endpoint;
         if (request.MustBeNew && id != request.Endpoint)
             await RemoveIfDead(request.Network, id);
-        if (_context.FindEndpoint(id) is not { Spec.Mac: { } kept })
+        if (_context.FindEndpoint(id) is not { } existing || existing.GetMac(spec) is not { } kept)
             return await ChooseNew(request, network, tryHold);
         if ((request.Fixed ?? kept) == kept)
-            return (kept, null);
+            return (existing.Spec.Mac, null);
         return (
             null,
             new(
@@ -84,12 +103,14 @@ internal sealed class MacChooser
             await RemoveIfDead(request.Network, endpoint);
         network = Models.View.Current.Networks.GetValueOrDefault(request.Network) ?? network;
 
-        var cluster = Models.Catalogue.Current.Cluster;
+        var (cluster, segment) = (Models.Catalogue.Current.Cluster, GetSegment(request.Network));
         foreach (var mac in MacRules.GetCandidates(request, network, cluster, _context.Node.Host))
         {
             var holder =
                 !tryHold(mac) ? "a starting container on this host. Use another address"
-                : await FindHolder(mac) is { } local ? $"{local} on this host. Remove it, or use another address"
+                : await FindHolder(mac, segment) is { } local
+                    ? $"{local} on this host. Remove it, or use another address"
+                : segment is not null ? null
                 : await FindRemoteHolder(mac);
             if (holder is null)
                 return (mac, null);
@@ -101,10 +122,14 @@ internal sealed class MacChooser
         return (MacRules.GetUnique(request.Endpoint, network.Spec!), null);
     }
 
-    /// <summary>Describes the local endpoint that has the address, or returns null.</summary>
-    private async Task<string?> FindHolder(string mac)
+    /// <summary>Describes the local endpoint that has the address in a segment, or returns null.</summary>
+    private async Task<string?> FindHolder(string mac, NetworkId? segment)
     {
-        if (Models.View.Current.Endpoints.Values.FirstOrDefault(e => e.Spec.Mac == mac) is not { } holder)
+        var view = Models.View.Current;
+        var holder = segment is { } network
+            ? view.GetEndpoints(network).FirstOrDefault(e => e.GetMac(view.Networks[network].Spec!) == mac)
+            : view.Endpoints.Values.FirstOrDefault(e => e.Spec.Mac == mac && GetSegment(e.Network) is null);
+        if (holder is null)
             return null;
         await RemoveIfDead(holder.Network, holder.Endpoint);
         return _context.FindEndpoint(holder.Endpoint) is null
@@ -122,7 +147,10 @@ internal sealed class MacChooser
 
         // Containers must start without the registry too. A duplicate then becomes a health condition.
         var claimed = leader is { } host && !Models.IsRegistryDown ? await Ask(host, new(mac, self)) : null;
-        var listed = Models.Directory.Current.FindByMac(mac).Select(e => e.Host);
+        var listed = Models
+            .Directory.Current.FindByMac(mac)
+            .Where(e => GetSegment(e.Network) is null)
+            .Select(e => e.Host);
         foreach (var other in listed.Union(claimed?.Claimants ?? []).Where(h => h != self))
         {
             var name = _context.Node.Queries.GetName(other);

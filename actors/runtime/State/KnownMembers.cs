@@ -24,15 +24,20 @@ public static class KnownMembers
     )
     {
         var addresses = new Dictionary<HostId, string>();
+        var versions = new Dictionary<HostId, int>();
         foreach (var member in models.Cluster.Current.Members)
         {
             if (member is { Host: { } host, OlderDuplicate: null })
-                addresses[host] = HostPort(member.Address);
+                (addresses[host], versions[host]) = (HostPort(member.Address), member.Version?.Major ?? 0);
         }
 
         foreach (var (host, address) in newer)
             addresses[host] = address;
-        return (models.View.Current.Host.Cluster ?? ClusterMemory.Empty).MergeMembers(catalogue.Hosts, addresses);
+        return (models.View.Current.Host.Cluster ?? ClusterMemory.Empty).MergeMembers(
+            catalogue.Hosts,
+            addresses,
+            versions
+        );
     }
 
     /// <summary>Returns a host's name from the registry's host list, falling back to the local journal.</summary>
@@ -50,6 +55,20 @@ public static class KnownMembers
         [
             .. GetAll(models).Where(m => !reachable.Contains(m.Host)).Select(m => m.Name).Order(StringComparer.Ordinal),
         ];
+    }
+
+    /// <summary>Returns the rules for networks if a host may still run version 1.2, and otherwise null.</summary>
+    public static OlderHostRules? GetOlderHostRules(IClusterModels models)
+    {
+        var view = models.View.Current;
+        var older = FromCatalogue(models)
+            .Where(m => m.Host != view.Host.Id && !HostVersions.HasPrivateLinks(m.MajorVersion));
+        return older.MaxBy(m => m.MajorVersion) switch
+        {
+            null => null,
+            { MajorVersion: 0 } host => new($"host {host.Name} is absent and may still run version 1.2", view),
+            var host => new($"host {host.Name} runs version 1.2", view),
+        };
     }
 
     /// <summary>Strips the actor system name from an address.</summary>

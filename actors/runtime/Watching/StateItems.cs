@@ -70,6 +70,7 @@ public static class StateItems
                 Reason = reason,
                 ParentKind = kind,
                 Policy = PolicyOption.GetValue(spec),
+                Nat = spec.HasNat,
                 Encrypted = spec.IsEncrypted,
                 DisplayName = NetworkNames.GetDisplayName(id, spec.Name, models),
                 Labels = new ValueDictionary(spec.Labels),
@@ -117,10 +118,9 @@ public static class StateItems
     /// </summary>
     public static (string Mac, int Mtu)? GetLink(EndpointState endpoint, IRouteModels models) =>
         endpoint is { IsJoined: true, Parent: null }
-        && models.View.Current.Networks.GetValueOrDefault(endpoint.Network)
-            is { Spec: { } spec, Parent.Name: var parent }
-        && models.Kernel.Current.Observed.Link(parent) is { } link
-            ? (endpoint.Spec.Mac ?? link.Mac, endpoint.GetMtu(spec) ?? link.Mtu)
+        && models.View.Current.Networks.GetValueOrDefault(endpoint.Network) is { Spec: { } spec, Parent: { } parent }
+        && models.Kernel.Current.Observed.Link(DesiredKernel.GetLowerLink(endpoint.Network, spec, parent)) is { } link
+            ? (endpoint.GetMac(spec) ?? link.Mac, endpoint.GetMtu(spec) ?? link.Mtu)
             : null;
 
     /// <summary>Returns the name of an attached network. Only attached networks have endpoints.</summary>

@@ -15,6 +15,8 @@ internal sealed record ClusterNetwork(
 {
     public bool HasNat { get; private init; }
 
+    public bool IsInternal { get; private init; }
+
     public bool HasDns { get; private init; }
 
     public bool UsesDhcp { get; private init; }
@@ -27,7 +29,6 @@ internal sealed record ClusterNetwork(
         var network = document.RootElement;
         var parentKind = network.ReadObject("parent")?.ReadString("kind");
         var defaultRoute = network.ReadObject("options")?.ReadString(PodmanOptions.DefaultRouteKey) ?? "";
-        var nat = network.ReadObject("options")?.ReadString("nat") ?? "";
         return new(
             network.ReadString("name"),
             network.ReadString("mode"),
@@ -44,7 +45,8 @@ internal sealed record ClusterNetwork(
             ]
         )
         {
-            HasNat = nat is CniConventions.FullNat or CniConventions.OnlyNat || BooleanText.Parse(nat) == true,
+            HasNat = CniConventions.IsNat(network.ReadObject("options")?.ReadString("nat")),
+            IsInternal = network.ReadBoolean("internal"),
             HasDns = BooleanText.Parse(network.ReadObject("options")?.ReadString("dns") ?? "") == true,
             HasOwnMacs = NetworkOptionKeys.HasOwnMacs(name => network.ReadObject("options")?.ReadString(name)),
             UsesDhcp = network.ReadObject("options")?.ReadString("addresses") == "dhcp",

@@ -174,7 +174,8 @@ internal sealed class NetavarkPlugin
         try
         {
             var joined = Join(request);
-            container.CheckMac(joined);
+            if (request.MacAddress is null)
+                container.CheckMac(joined);
             // Podman ignores --dns once a plugin returns servers, and with dns=on it may name 127.0.0.153.
             var dns = joined.Lease is { } lease && (container.UsesLeaseDns ?? !network.Value.HasDns) ? lease : null;
             CniResultWriter.Write(_environment.Output, json => PodmanContainer.Write(json, joined, dns));
@@ -182,7 +183,7 @@ internal sealed class NetavarkPlugin
                 Warn($"no DHCP server responded in {joined.Network}. The container gets its address later");
             else if (container.GetMissingIps(joined).FirstOrDefault() is { } ip)
                 Warn($"the DHCP server of {joined.Network} did not assign {ip}. Reserve that address on the server");
-            else if (container.PortMappings.Length > 0 && request.Publish is null)
+            else if (container.PortMappings.Length > 0 && !network.Value.HasNat)
                 WarnAboutPortMappings(container, joined);
         }
         catch (CniException e) when (!e.IsNodeUnreachable)

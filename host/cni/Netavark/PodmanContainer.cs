@@ -94,7 +94,10 @@ internal sealed class PodmanContainer
             MustBeNew = true,
             Routes = routes,
             DefaultRoute = defaultRoute,
-            Publish = _ports.Count > 0 && getNetwork().HasNat ? RequestedPorts.ReadPodman(_ports) : null,
+            Publish =
+                _ports.Count > 0 && getNetwork() is { HasNat: true, IsInternal: false }
+                    ? RequestedPorts.ReadPodman(_ports)
+                    : null,
             Names = new()
             {
                 Runtime = "podman",
@@ -119,7 +122,7 @@ internal sealed class PodmanContainer
             throw new CniException(
                 CniCode.Unsupported,
                 $"--mac-address {mac}: not supported, because ipvlan interfaces share their parent's MAC address. Omit "
-                    + "the option, or use a network with '-o link=macvlan'"
+                    + "the option, or use a network with '-o link=macvlan' or '-o nat=on'"
             );
         }
     }

@@ -103,7 +103,7 @@ internal static class PodmanNetwork
         var fix =
             $"To change this, remove the network with 'podman network rm' and 'ipvlanctl network rm {network.Name}', "
             + "and create it with";
-        if (request.Internal)
+        if (request.Internal && !network.HasNat)
         {
             yield return $"network {network.Name} is isolated from the LAN because of --internal. Podman's ipvlan "
                 + $"driver would only omit the default route. {fix} '-o parent=LINK -o no_default_route=1' instead "

@@ -16,7 +16,9 @@ internal static class PodmanRoutes
         [
             .. routes,
             .. network
-                .Subnets.Where(s => !network.IsIsolated && (network.Mode != "l2" || s.Gateway.Length > 0))
+                .Subnets.Where(s =>
+                    !network.IsIsolated && !network.IsInternal && (network.Mode != "l2" || s.Gateway.Length > 0)
+                )
                 .Select(s => PodmanNetwork.IsV6(s.Prefix) ? "::/0" : "0.0.0.0/0")
                 .Concat(network.UsesDhcp ? ["0.0.0.0/0"] : [])
                 .Distinct()

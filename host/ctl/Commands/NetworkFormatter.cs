@@ -1,16 +1,20 @@
+using System.Text.Json;
+using IpvlanActors.Domain.Runtimes;
+
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>Formats networks as tables and detail views.</summary>
 internal static class NetworkFormatter
 {
     public static ListCommandBuilder<NetworkSummary> List() =>
-        new(c => c.NetworkSummary, "IDs", NetworkSummary.Columns);
+        new(c => c.NetworkSummary, "IDs", NetworkSummary.Columns) { Formatters = { ["mode"] = FormatMode } };
 
     public static ListCommandBuilder<NetworkSummary> ListPast(ReplayOption at) =>
         new(c => c.NetworkSummary, "IDs", [.. NetworkSummary.Columns.Where(c => c.Field != "state")])
         {
             RowsProperty = "networks",
             Replay = at,
+            Formatters = { ["mode"] = FormatMode },
         };
 
     public static void WriteDetail(NetworkDetail network, OutputTarget page)
@@ -24,13 +28,21 @@ internal static class NetworkFormatter
         EndpointFormatter.List().Render(network.Endpoints, page);
     }
 
+    /// <summary>Returns the mode to show. The API reports l3 or l3s for a NAT network.</summary>
+    public static string GetMode(NetworkSummary network) => network.Nat ? "nat" : network.Mode;
+
+    private static string FormatMode(JsonElement row) => GetMode(Session.Read(row, c => c.NetworkSummary));
+
+    private static string FormatMode(NetworkDetail n) =>
+        CniConventions.IsNat(n.Options.GetValueOrDefault("nat")) ? "nat" : $"{n.Mode} {n.Flag}".TrimEnd();
+
     private static Fields BuildFields(NetworkDetail n) =>
         new Fields()
             .Add("Name", n.Name)
             .Add("ID", n.Id)
             .Add("Created", n.Created)
             .Add("State", n.Reason.Length == 0 ? n.State : $"{n.State}: {n.Reason}")
-            .Add("Mode", n.Flag.Length == 0 ? n.Mode : $"{n.Mode} {n.Flag}")
+            .Add("Mode", FormatMode(n))
             .Add("Parent", $"{n.Parent.Link} ({n.Parent.Kind}{(n.Parent.Created ? ", created by ipvland" : "")})")
             .Add("Internal", n.Internal ? "yes" : "no")
             .Add("MTU", n.Mtu is { } mtu ? $"{mtu}" : null)

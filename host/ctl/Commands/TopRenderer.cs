@@ -112,7 +112,7 @@ internal static class TopRenderer
             n =>
                 [
                     Escape(Output.Table.Prefer(n.DisplayName, n.Name)),
-                    Escape(n.Mode),
+                    Escape(NetworkFormatter.GetMode(n)),
                     Escape(n.Parent),
                     Escape(string.Join(' ', n.Subnets)),
                     $"{blocks.GetValueOrDefault(n.Id)}",

@@ -265,7 +265,7 @@ internal static class MachineChecks
         if (
             cloud is null
             || !view.Networks.Values.Any(n =>
-                n is { Spec.Internal: false, Parent.Made: not ParentKind.Container, OwnsParent: false }
+                n is { Spec.IsIsolated: false, Parent.Made: not ParentKind.Container, OwnsParent: false }
             )
         )
         {

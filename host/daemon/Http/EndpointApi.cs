@@ -162,7 +162,7 @@ internal static class EndpointApi
             e.Created
         )
         {
-            Mac = e.Spec.Mac ?? reply?.Mac ?? link?.Mac ?? "",
+            Mac = (spec is null ? e.Spec.Mac : e.GetMac(spec)) ?? reply?.Mac ?? link?.Mac ?? "",
             Mtu = reply?.Mtu ?? link?.Mtu ?? 0,
             Gateways = gateways.Exists(g => g is not null) ? [.. gateways.Select(g => g?.ToString() ?? "")] : [],
             Hops = [.. routes.Select(GivenRoute.FromRoute).Select(MapRoute)],

@@ -23,10 +23,8 @@ internal static class EventText
     {
         var subnets = spec.Subnets.Select(s => $"{s.Prefix}{(s.Gateway is { } gateway ? $" gateway {gateway}" : "")}");
         var parent = spec.IsIsolated ? "isolated" : $"on {Format(spec.Parents)}";
-        return $"{spec.Name}, {Lower(spec.Mode)} {Lower(spec.Flag)} {parent}, {string.Join(", ", subnets)}".TrimEnd(
-            ' ',
-            ','
-        );
+        var mode = spec.HasNat ? "nat" : $"{Lower(spec.Mode)} {Lower(spec.Flag)}";
+        return $"{spec.Name}, {mode} {parent}, {string.Join(", ", subnets)}".TrimEnd(' ', ',');
     }
 
     public static string Format(ParentLink link) =>

@@ -46,7 +46,12 @@ internal sealed class HostEvents : StreamEvents<HostEvents, HostEvent, HostState
                         new(
                             p.Id.ToOptionalGuid(),
                             p.Term,
-                            [.. p.Members.Select(m => new KnownMember(m.Host.ToHostId(), m.Name, m.Address))]
+                            [
+                                .. p.Members.Select(m => new KnownMember(m.Host.ToHostId(), m.Name, m.Address)
+                                {
+                                    MajorVersion = m.MajorVersion,
+                                }),
+                            ]
                         )
                         {
                             Voters = [.. p.Voters.Select(v => v.ToHostId())],

@@ -20,7 +20,7 @@ public sealed class FeatureWallTests
         ["Discovery"] = ["ServiceAddresses"],
         ["Dns"] = ["Nat", "Policy"],
         ["Encryption"] = ["Macvlan", "Nat"],
-        ["Macvlan"] = [],
+        ["Macvlan"] = ["Nat"],
         ["Nat"] = ["Policy", "ServiceAddresses"],
         ["Policy"] = ["Dhcp", "Dns", "Nat"],
         ["ServiceAddresses"] = ["Nat"],

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-/// <summary>Tests a cluster in which one host advertises a version before 1.2.</summary>
+/// <summary>Tests a cluster in which one host advertises an earlier version.</summary>
 [Trait("run", "ci")]
 public sealed class OutdatedHostTests
 {
@@ -33,6 +33,45 @@ public sealed class OutdatedHostTests
 
         await VotingCluster.Settle(cluster.All, voters: 3);
         await cluster.Claim(outdated);
+    }
+
+    [Fact]
+    public async Task Internal_NAT_network_is_refused_until_an_absent_host_has_been_seen_upgraded()
+    {
+        await using var cluster = new VotingCluster(4);
+        var leader = await cluster.Start();
+        var older = cluster.All.Last(h => !leader.View.Host.Voters.Contains(h.View.Host.Id!.Value));
+        var id = older.View.Host.Id!.Value;
+        var request = TestNode.BuildCreate("back", "10.77.0.0/24", ("parent", "eth0"), ("nat", "on")).Request;
+        var create = new CreateNetworkCommand(request with { Internal = true });
+
+        await StopAfterRunning("1.2.0");
+        var refused = Assert.IsType<Refused>(await leader.Ask(create));
+        Assert.Contains(
+            "runs version 1.2, which does not support --internal",
+            refused.Reasons[0].Text,
+            StringComparison.Ordinal
+        );
+
+        await StopAfterRunning("2.0.0");
+        Assert.IsType<NetworkReply>(await leader.Ask(create));
+
+        async Task StopAfterRunning(string version)
+        {
+            await Restart(older, version);
+            await Eventually.True(
+                () =>
+                    leader.View.Host.Cluster!.Members.Any(m =>
+                        m.Host == id && m.MajorVersion == Version.Parse(version).Major
+                    ),
+                "the version is recorded"
+            );
+            await older.Stop();
+            await Eventually.True(
+                () => leader.ReadModels.Cluster.Current.Members.All(m => m.Host != id),
+                "the host has left"
+            );
+        }
     }
 
     [Theory]

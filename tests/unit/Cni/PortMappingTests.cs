@@ -31,6 +31,23 @@ public sealed class PortMappingTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task ADD_joins_a_NAT_network_with_any_spelling_and_reports_its_gateway_and_MAC_address()
+    {
+        _cni.Host.Container("c2");
+        var first = await _cni.AddOrThrow(_cni.Conf(keys: [("nat", "only")]), "c1");
+        var conf = _cni.Conf(keys: [("nat", true), ("mode", "l3s"), ("mac", "02:aa:00:00:00:01")]);
+
+        var second = await _cni.AddOrThrow(conf, "c2");
+
+        Assert.StartsWith("02:d4:", $"{first["interfaces"]![0]!["mac"]}", StringComparison.Ordinal);
+        Assert.Equal("02:aa:00:00:00:01", $"{second["interfaces"]![0]!["mac"]}");
+        var gateway = $"{Assert.Single(_cni.Node.View.Networks).Value.Spec!.Subnets[0].Gateway}";
+        Assert.Equal(gateway, $"{second["ips"]![0]!["gateway"]}");
+        Assert.Contains(second["routes"]!.AsArray(), r => $"{r!["dst"]} {r["gw"]}" == $"0.0.0.0/0 {gateway}");
+        Assert.Equal(0, (await _cni.Check(conf, second, "c2")).Exit);
+    }
+
+    [Fact]
     public async Task ADD_warns_and_publishes_nothing_if_the_configuration_does_not_mention_NAT()
     {
         var conf = Conf(hasNat: false);

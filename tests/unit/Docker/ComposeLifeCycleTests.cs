@@ -29,8 +29,9 @@ public sealed class ComposeLifeCycleTests : MergeScenario
         var shop = await first.Up(Shop);
         Assert.Equal("shop", H1.View.Networks[shop].Spec!.Name);
         await Eventually.True(() => H2.View.Networks.ContainsKey(shop), "the network is attached");
+        Assert.True(H2.View.Networks[shop].Spec!.HasDns);
 
-        var joined = await second.Create(Shop with { Project = "other" });
+        var joined = await second.Create(Shop with { Project = "other", Options = "nat=only" });
         Assert.Equal(shop, await second.Run(joined));
         var placeholder = Assert.Single(H2.View.Networks[shop].Binding!.Pools);
         await AssertRefused(second.Create(new("x", Subnet: $"{placeholder}")), "lists subnet");
@@ -332,22 +333,25 @@ public sealed class ComposeLifeCycleTests : MergeScenario
         await StartCluster(H1, H2);
         await using var first = await ComposeHost.Start(H1);
         await using var second = await ComposeHost.Start(H2);
-        var (file, edited) = (new ComposeNetwork("shop"), new ComposeNetwork("shop", Options: "nat=full"));
+        var (file, edited) = (
+            new ComposeNetwork("shop", Options: "nat=off"),
+            new ComposeNetwork("shop", Options: "nat=off ipvlan_mode=l3")
+        );
         var id = await first.Up(file);
         await Eventually.True(() => H2.View.Networks.ContainsKey(id), "the network is attached");
 
-        await AssertRefused(second.Up(edited), "but this network requires l3/vepa");
-        await AssertRefused(second.Up(edited), "'ipvlanctl network update -o nat=full shop'");
+        await AssertRefused(second.Up(edited), "but this network requires l3/bridge");
+        await AssertRefused(second.Up(edited), "'ipvlanctl network update -o ipvlan_mode=l3 shop'");
 
         await Update(
             H1,
             id,
             new()
             {
-                Add = new() { Name = "", Options = Pair("nat", "full") },
+                Add = new() { Name = "", Options = Pair("ipvlan_mode", "l3") },
             }
         );
-        await Eventually.True(() => H2.View.Networks[id].Spec!.HasFullNat, "the update is applied");
+        await Eventually.True(() => H2.View.Networks[id].Spec!.IsRouted, "the update is applied");
         Assert.Equal(id, await second.Up(edited));
     }
 

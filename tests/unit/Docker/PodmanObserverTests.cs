@@ -117,7 +117,7 @@ public sealed class PodmanObserverTests : DockerPluginTestBase
 
     private async Task<EndpointState> Join(EndpointNames names, (string, string)? setting = null)
     {
-        var option = setting ?? ("nat", "full");
+        var option = setting ?? ("nat", "on");
         await Node.AssertSuccess<NetworkReply>(TestNode.BuildCreate("shop", "10.1.0.0/24", ("parent", "eth0"), option));
         await Node.AssertSuccess<EndpointReply>(
             TestNode.BuildJoin("shop", Machine.Container("c1")) with

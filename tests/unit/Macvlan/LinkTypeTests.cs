@@ -34,6 +34,29 @@ public sealed class LinkTypeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task MAC_address_is_unique_within_a_NAT_network_only()
+    {
+        const string Mac = "02:aa:00:00:00:01";
+        await _node.Create("shop", "10.7.0.0/24", ("parent", "eth0"), ("nat", "on"));
+        await _node.Create("blog", "10.8.0.0/24", ("parent", "eth0"), ("nat", "on"));
+        await _node.Create("lan", "10.9.0.0/24", ("parent", "eth0"), ("link", "macvlan"));
+        var derived = (await _node.AssertSuccess<EndpointReply>(Join("shop", "a", null))).Mac;
+
+        foreach (var network in new[] { "shop", "lan", "blog" })
+            Assert.Equal(Mac, (await _node.AssertSuccess<EndpointReply>(Join(network, network, Mac))).Mac);
+
+        Assert.Equal(RefusalCodes.AddressInUse, (await _node.AssertRefused(Join("shop", "b", Mac))).Code);
+        Assert.Contains(
+            "in use by endpoint a ",
+            (await _node.AssertRefused(Join("shop", "c", derived))).Text,
+            StringComparison.Ordinal
+        );
+
+        JoinEndpointCommand Join(string network, string name, string? mac) =>
+            new(network, _host.Container(name), name, null, null, "eth0") { Spec = new() { Mac = mac } };
+    }
+
+    [Fact]
     public async Task Network_check_probes_the_kernel_only_while_the_link_type_is_missing()
     {
         await _node.Create("lan", "10.9.0.0/24", ("parent", "eth0"), ("link", "macvlan"));

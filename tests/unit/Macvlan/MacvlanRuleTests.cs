@@ -47,7 +47,7 @@ public sealed class MacvlanRuleTests
 
     [Theory]
     [InlineData("link=macvlan ipvlan_mode=l3", "it cannot route, as ipvlan_mode=l3 requires")]
-    [InlineData("link=macvlan nat=only", "nat=only needs a routed mode")]
+    [InlineData("link=macvlan nat=only", "it puts containers on the LAN, unlike NAT")]
     [InlineData("link=macvlan encrypted=on", "which link=macvlan cannot be")]
     [InlineData("macvlan_mode=passthru", "'passthru' is not supported")]
     [InlineData("link=ipvlan macvlan_mode=bridge", "it does not apply to link=ipvlan")]

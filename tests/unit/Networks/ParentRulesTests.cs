@@ -30,6 +30,37 @@ public class ParentRulesTests
         Assert.Equal(ParentLink.Dummy(Link("di-111111111111")), link);
     }
 
+    [Fact]
+    public void NAT_accepts_any_parent_through_which_the_host_can_route()
+    {
+        var eth0 = Observe().Link(Link("eth0"))!;
+        var spec = Spec(Request("10.1.0.0/16", "parent=eth0 nat=on") with { Internal = true });
+        var upper = eth0 with { Index = 99, Name = Link("other0"), ParentIndex = eth0.Index };
+
+        Assert.Null(Check(eth0 with { IsWireless = true }));
+        Assert.Null(Check(eth0 with { IsEthernet = false, Kind = "wireguard" }));
+        Assert.Null(Check(eth0, upper with { Kind = "ipvlan" }));
+        Assert.Null(Check(eth0, upper with { Kind = "macvlan" }));
+        Refused(
+            RefusalCodes.ParentInUse,
+            Check(eth0 with { MasterIndex = 99 }, upper with { Kind = "bridge" }),
+            "port of"
+        );
+        Assert.Equal(ParentLink.Given(Link("eth0")), Resolve(spec).Link);
+
+        Refusal? Check(params ObservedLink[] links) =>
+            ParentRules.Resolve(Network('1'), spec, "h1", null, new([.. links], [], [], [])).Refusal;
+    }
+
+    [Fact]
+    public void NAT_without_a_default_route_uses_the_cluster_link_or_the_only_uplink()
+    {
+        Assert.Equal(Link("eth0"), ClusterLink.FindWithoutDefaultRoute(null, Observe()));
+        _kernel.AddLink("eth1", "10.0.1.1/24");
+        Assert.Null(ClusterLink.FindWithoutDefaultRoute(null, Observe()));
+        Assert.Equal(Link("eth1"), ClusterLink.FindWithoutDefaultRoute(I("10.0.1.1"), Observe()));
+    }
+
     [Theory]
     [InlineData("foo")]
     [InlineData("eth0.40")]

@@ -85,16 +85,15 @@ public class RegistryDeciderTests
         Assert.Single(Execute(Reserve('2', Spec("10.2.0.0/16", second))));
     }
 
-    [Fact]
-    public void Conflict_does_not_suggest_a_mode_in_which_NAT_is_impossible()
+    [Theory]
+    [InlineData("ipvlan_mode=l2")]
+    [InlineData("ipvlan_mode=l3")]
+    [InlineData("link=macvlan")]
+    public void NAT_networks_share_a_parent_with_any_other_in_both_orders(string other)
     {
-        Execute(Reserve('1', Spec("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3", name: "first")));
-        Refused(
-            RefusalCodes.ParentInUse,
-            Decide(Reserve('2', Spec("10.2.0.0/16", "parent=eth0 nat=on"))),
-            "l3s/bridge for NAT",
-            "per parent. Remove network first, or use a VLAN"
-        );
+        Assert.Single(Execute(Reserve('1', Spec("10.1.0.0/16", "parent=eth0 nat=on", name: "before"))));
+        Assert.Single(Execute(Reserve('2', Spec("10.2.0.0/16", $"parent=eth0 {other}"))));
+        Assert.Single(Execute(Reserve('3', Spec("10.3.0.0/16", "parent=eth0 nat=only", name: "after"))));
     }
 
     [Theory]

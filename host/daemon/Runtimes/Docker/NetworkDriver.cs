@@ -4,7 +4,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Macvlan;
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Runtimes;
 using Route = IpvlanActors.Domain.Kernel.Route;
@@ -317,7 +316,8 @@ internal sealed class NetworkDriver(
             Identity = identity,
             HostName = hostName,
             Ports = hasNat ? "" : DockerJson.PublishedPorts(call.Options),
-            Publish = hasNat ? DockerJson.PortsToPublish(call.Options) : [],
+            // Docker sends the ports to each of the container's networks.
+            Publish = hasNat && !state.Spec.Internal ? DockerJson.PortsToPublish(call.Options) : [],
         };
         var reply = await commands.Send(command);
         if (
@@ -332,7 +332,7 @@ internal sealed class NetworkDriver(
 
         // dockerd rejects a response that repeats a value from its request.
         var endpoint = reply.Match(created => created.Endpoint, refused => throw new RefusedException(refused));
-        var chosen = hasNat ? PrivateLink.GetMac(endpoint.Spec, endpoint.Addresses) : endpoint.Spec.Mac;
+        var chosen = endpoint.GetMac(state.Spec);
         var link = given is null && chosen is not null ? new JsonObject { ["MacAddress"] = chosen } : [];
         foreach (var address in endpoint.Addresses.Where(a => usesDhcp && (a.Address.IsV4 || command.Ip6 is null)))
             link[address.Address.IsV4 ? "Address" : "AddressIPv6"] = address.ToString();
@@ -433,7 +433,7 @@ internal sealed class NetworkDriver(
     {
         if (
             BindRules.Find(call.NetworkID, models.View.Current) is { } network
-            && models.GetSpec(network) is { HasNat: true }
+            && models.GetSpec(network) is { HasNat: true, Internal: false }
             && DockerJson.PortsToPublish(call.Options) is { IsEmpty: false } ports
         )
         {

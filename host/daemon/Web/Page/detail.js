@@ -3,7 +3,7 @@
 import { describeExpiry } from './certificates.js';
 import { byId, el, facts, natural, setText, sign } from './dom.js';
 import { Journal } from './journal.js';
-import { judgeHost, judgeRoute, isIsolated, LEVELS, parentOf } from './reach.js';
+import { judgeHost, judgeRoute, isIsolated, LEVELS, modeOf, parentOf } from './reach.js';
 
 const MAX_ROUTES = 200;
 const ROLES = { registry: 'runs here', voter: 'voter, with a copy of its journal', standby: 'may run here' };
@@ -82,7 +82,7 @@ const VIEWS = {
       title: network.name,
       parts: [
         network.reason ? el('p', { class: 'is-bad' }, sign('cut'), ` ${network.state} here: ${network.reason}`) : null,
-        facts([['Id', id], ['Name in ipvland', ownName(network)], ['Mode', network.mode], ['Policy', POLICIES[network.policy]], ['Encryption', network.encrypted ? 'WireGuard between hosts' : 'none'], ['Parent here', isIsolated(network) ? `${network.parent} (isolated: no traffic leaves the host)` : parentOf(network)], ['Subnets', network.subnets.join(', ')], ['State here', network.state], ['Endpoints here', network.endpoints]]),
+        facts([['Id', id], ['Name in ipvland', ownName(network)], ['Mode', modeOf(network)], ['Policy', POLICIES[network.policy]], ['Encryption', network.encrypted ? 'WireGuard between hosts' : 'none'], ['Parent here', isIsolated(network) ? `${network.parent} (isolated: no traffic leaves the host)` : parentOf(network)], ['Subnets', network.subnets.join(', ')], ['State here', network.state], ['Endpoints here', network.endpoints]]),
         el('h3', {}, 'Hosts in this network'),
         el('ul', { class: 'plain' }, rows.sort((a, b) => LEVELS[b.level].rank - LEVELS[a.level].rank || natural(a.host.host, b.host.host)).slice(0, MAX_ROUTES).map((r) => {
           const cell = r.cells.get(id);

@@ -3,6 +3,7 @@
 import { el, setText } from './dom.js';
 import { withDisplayNames } from './directory.js';
 import { Grid } from './grid.js';
+import { modeOf } from './reach.js';
 
 /**
  * @typedef {object} Row
@@ -11,6 +12,7 @@ import { Grid } from './grid.js';
  * @property {string} host
  * @property {string} network
  * @property {string} mode
+ * @property {boolean} nat
  * @property {string[]} subnets
  * @property {string[]} addresses
  * @property {number} endpoints
@@ -42,7 +44,7 @@ const LISTS = [
     kind: 'network',
     columns: [
       column('Network', (n) => n.name),
-      column('Mode', (n) => n.mode),
+      column('Mode', modeOf),
       column('Subnets', (n) => n.subnets.join(', ')),
       column('Endpoints', (n) => String(n.endpoints)),
     ],

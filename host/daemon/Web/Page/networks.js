@@ -2,7 +2,7 @@
 
 import { comparePrefixes, contains, parsePrefix, partInUse } from './address.js';
 import { byId, el, natural, setText, sign } from './dom.js';
-import { isIsolated, judgeCell, LEVELS, parentOf, protectionOf } from './reach.js';
+import { isIsolated, judgeCell, LEVELS, modeOf, parentOf, protectionOf } from './reach.js';
 import { addressesOf, assignColours, countPerBlock, describeUsage, measureSubnet } from './usage.js';
 
 const STATE_SIGNS = { ready: 'reached', attaching: 'doubt', degraded: 'cut' };
@@ -67,7 +67,7 @@ export class Networks {
     if (seen === card.seen) return;
     card.seen = seen;
     setText(card.name, network.name);
-    setText(card.what, `${network.mode} ${isIsolated(network) ? 'isolated' : `on ${parentOf(network)}`}`);
+    setText(card.what, `${modeOf(network)} ${isIsolated(network) ? 'isolated' : `on ${parentOf(network)}`}`);
     card.badges.replaceChildren(...protectionOf(network).flatMap((word) => [' ', el('span', { class: 'badge is-protected' }, word)]));
     card.state.className = `card-state ${network.state === 'degraded' ? 'is-bad' : ''}`;
     card.state.replaceChildren(sign(STATE_SIGNS[network.state] ?? 'doubt'), ` ${network.state} here${network.reason ? `: ${network.reason}` : ''}; ${plural(network.endpoints, 'endpoint')} on this host`);

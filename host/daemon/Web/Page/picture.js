@@ -4,7 +4,7 @@ import { contains, parsePrefix } from './address.js';
 import { describeExpiry } from './certificates.js';
 import { byId, el, natural, setText, sign } from './dom.js';
 import { Grid, PHONE } from './grid.js';
-import { headline, isIsolated, isNoMember, judgeCell, judgeHost, LEGEND, LEVELS, parentOf, protectionOf } from './reach.js';
+import { headline, isIsolated, isNoMember, judgeCell, judgeHost, LEGEND, LEVELS, modeOf, parentOf, protectionOf } from './reach.js';
 
 /** From so many hosts on, a map of them all stands above the rows. */
 const MAP_FROM = 25;
@@ -53,7 +53,7 @@ export class Picture {
     const all = byId('reach').clientWidth || 900;
     const fit = (others) => Math.floor((all - others) / Math.max(1, networks.length));
     const width = Math.max(NARROW, Math.min(190, PHONE.matches ? fit(215) : fit(580) > NARROW + 30 ? fit(580) : fit(350)));
-    const seen = `${width}|${PHONE.matches}|${networks.map((n) => `${n.id}/${n.name}/${n.mode}/${n.state}/${n.reason}/${protectionOf(n)}`).join('|')}`;
+    const seen = `${width}|${PHONE.matches}|${networks.map((n) => `${n.id}/${n.name}/${modeOf(n)}/${n.state}/${n.reason}/${protectionOf(n)}`).join('|')}`;
     this.networks = networks;
     if (seen === this.#networks) return;
     this.#networks = seen;
@@ -61,7 +61,7 @@ export class Picture {
       { title: 'Host', width: PHONE.matches ? 100 : 200, cell: (r) => ({ text: r.host.host || r.host.address, says: `${r.host.host || r.host.address}${r.isSelf ? ', this host' : ''}${r.note ? `, ${r.note}` : ''}`, tone: r.isSelf ? 'is-self' : '' }) },
       { title: 'Member', width: PHONE.matches ? 112 : 124, cell: memberCell },
       ...networks.map((n) => ({
-        title: protectionOf(n).length > 0 ? `${n.name} (${protectionOf(n).join(', ')})` : n.name, width: Math.max(width, n.encrypted ? 104 : n.policy === 'audit' ? 92 : 0), note: `${n.name}: ${n.mode}${isIsolated(n) ? ', isolated' : ` on ${parentOf(n)}`}, ${n.state} here${n.reason ? `: ${n.reason}` : ''}`,
+        title: protectionOf(n).length > 0 ? `${n.name} (${protectionOf(n).join(', ')})` : n.name, width: Math.max(width, n.encrypted ? 104 : n.policy === 'audit' ? 92 : 0), note: `${n.name}: ${modeOf(n)}${isIsolated(n) ? ', isolated' : ` on ${parentOf(n)}`}, ${n.state} here${n.reason ? `: ${n.reason}` : ''}`,
         level: n.state === 'degraded' ? 'cut' : n.state === 'attaching' ? 'doubt' : null,
         cell: (r) => networkCell(r, n, width > NARROW + 30),
       })),

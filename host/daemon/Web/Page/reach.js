@@ -154,6 +154,9 @@ function nameUnreachable(rows) {
   return `${new Intl.ListFormat('en-GB').format(listed)} ${names.length === 1 ? 'is' : 'are'} unreachable. `;
 }
 
+/** Returns the mode to show. The API's field is l3 or l3s for a NAT network, which is not ipvlan. */
+export const modeOf = (network) => (network.nat ? 'nat' : network.mode);
+
 /** Returns the words that distinguish a network from an open, unencrypted one. */
 export const protectionOf = (network) =>
   [{ closed: 'closed', audit: 'audited' }[network.policy], network.encrypted && 'encrypted'].filter(Boolean);

@@ -1,7 +1,7 @@
 // What a person types, as a test of each thing: words that must all be found in it, or an address, which finds what contains it.
 
 import { contains, parsePrefix } from './address.js';
-import { protectionOf } from './reach.js';
+import { modeOf, protectionOf } from './reach.js';
 
 /** @returns null: nothing is searched for; else `{matches(kind, value, extraText?), prefix, text}`; the prefix is null unless it is an address. */
 export function searchFor(text) {
@@ -17,7 +17,7 @@ export function searchFor(text) {
 
 const TEXTS = {
   host: (h) => [h.host, h.address, h.hostId, h.status, h.reachable ? '' : 'unreachable', h.role, h.version, h.copyOf, h.state, h.why],
-  network: (n) => [n.name, n.ownName, n.id, n.mode, n.parent, n.state, n.reason, ...protectionOf(n), ...n.subnets],
+  network: (n) => [n.name, n.ownName, n.id, modeOf(n), n.parent, n.state, n.reason, ...protectionOf(n), ...n.subnets],
   block: (b) => [b.block, b.host, b.network, b.ownNetwork, b.networkId],
   endpoint: (e) => [e.name, e.ownName, e.id, e.network, e.ownNetwork, e.host, e.state, e.stale ? 'stale' : '', e.sandbox, e.reason, ...e.addresses, ...e.serviceAddresses ?? [], ...Object.values(e.names ?? {}).flat()],
   policy: (p) => [p.from, p.to, p.as, p.port, p.verdict, p.source, p.destination],

@@ -34,6 +34,7 @@ internal static partial class RecoveryMapping
             DockerNames = p.DockerNames.ToSortedMap(n => n.Network.ToNetworkId(), n => n.Name),
         };
 
+    [MapperIgnoreSource(nameof(KnownMember.MajorVersion))]
     private static partial Wire.MemberAddress Write(KnownMember member);
 
     public static Wire.Tombstone ToProto(this Tombstone tombstone) =>
