@@ -1,174 +1,132 @@
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Domain.Nat;
 
-/// <summary>
-/// Derives the kernel objects of NAT networks: the nftables table, one link per parent (see
-/// <see cref="CreateNatLink"/>), and a route through that link to each local address.
-/// </summary>
+/// <summary>Derives the nftables table of NAT networks.</summary>
 /// <param name="Rules">The table, or null if no network uses NAT.</param>
-/// <param name="Parents">The parents that need a NAT link.</param>
-public sealed record DesiredNat(NatRules? Rules, ImmutableArray<LinkName> Parents) : IDesiredFeature
+public sealed record DesiredNat(NatRules? Rules) : IDesiredFeature
 {
-    public ImmutableArray<Hairpin> Hairpins { get; init; } = Rules?.Hairpins ?? [];
-
-    /// <param name="kernel">The host's addresses, or null to omit the gateways.</param>
     /// <param name="leaving">Endpoints that the journal still shows as joined, but whose ports must be closed.</param>
+    /// <param name="kernel">The host's addresses, from which outgoing addresses are selected.</param>
+    /// <param name="hosts">The addresses of the other hosts.</param>
     /// <returns>The rules, or null if no network on this host uses NAT.</returns>
     public static NatRules? GetRules(
         HostView view,
         Fabric? fabric = null,
         IReadOnlySet<EndpointId>? leaving = null,
-        ObservedKernel? kernel = null
+        ObservedKernel? kernel = null,
+        IEnumerable<Ip>? hosts = null
     )
     {
-        var sources = GetSubnets(GetNetworks(view));
-        if (sources.IsEmpty)
+        if (!GetNetworks(view).Any())
             return null;
+        var all = view.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>().ToList();
+        var (nat, routed) = (all.FindAll(n => n.HasNat), all.FindAll(n => n.IsRouted));
         var publishers = view
             .Endpoints.Values.Where(e => e is { IsJoined: true, Spec.Published: not null })
             .Where(e => leaving?.Contains(e.Endpoint) != true)
             .Where(e => view.Networks.GetValueOrDefault(e.Network) is { Spec.HasNat: true } n && n.Owns(e.Addresses))
             .OrderBy(e => e.Created)
             .ToList();
-        // L2 subnets are masqueraded too, because the machines on them have no route back to L3S containers.
-        return new(
-            sources,
-            GetSubnets(view.Networks.Values.Where(n => n.Spec is { IsRouted: true })),
-            [.. publishers.SelectMany(GetForwards)]
-        )
+        return new(GetSubnets(nat), GetSubnets(routed), [.. publishers.SelectMany(GetForwards)])
         {
+            Openings = [.. nat.SelectMany(n => GetOpenings(n, all)).Distinct().OrderBy(o => (o.Destination, o.Source))],
+            Hosts = [.. (hosts ?? []).Distinct().Order()],
+            Internal = GetSubnets(nat.Where(n => n.Internal)),
+            Closed = GetSubnets(routed.Where(n => !n.Internal && NatReach.IsClosed(n))),
+            Private = GetSubnets(nat.Where(n => n.LinkType.IsPrivate)),
+            Parents = GetParents(view),
+            Gateways = [.. nat.SelectMany(GetGateways).Order()],
+            Outgoing = [.. nat.SelectMany(n => GetOutgoing(n, kernel ?? ObservedKernel.Empty)).Order()],
             TunnelPort = fabric?.LocalVtep?.Port,
-            Hairpins = GetHairpins(view),
             ServiceAddresses = [.. DesiredServices.GetHolders(view).Where(h => h.Spec.HasNat).Select(h => h.Address)],
-            Gateways = kernel is null ? [] : [.. GetGateways(view, kernel)],
             Relays = [.. publishers.SelectMany(e => RelayedPorts.List(e, view.Networks[e.Network].Spec!))],
-            Confined = [.. WithParents(GetNetworks(view)).Where(s => s.Subnet.Family == IpFamily.V6)],
-            Forwarded = [.. WithParents(GetNetworks(view).Where(n => n.Spec!.HasFullNat))],
         };
     }
 
     /// <summary>Returns whether the rules masquerade a connection between these addresses.</summary>
     public static bool IsMasqueraded(HostView view, Ip source, Ip destination) =>
         GetRules(view) is { } rules
-        && rules.Sources.Any(s => s.Contains(source))
+        && rules.Sources.Except(rules.Internal).Any(s => s.Contains(source))
         && !rules.Routed.Any(s => s.Contains(destination));
 
+    /// <summary>Returns the hosts that a previous process knew: those in its table, and the ends of its routes.</summary>
+    public static IEnumerable<Ip> FindHosts(ObservedKernel observed) =>
+        observed
+            .Routes.Where(r => r is { Metric: Ownership.PeerMetric, Protocol: Ownership.RouteProtocol, Table: 0 })
+            .Select(r => r.Tunnel ?? r.NextHop)
+            .OfType<Ip>()
+            .Concat(observed.Nat?.Hosts ?? []);
+
     public static ImmutableArray<LinkName> GetParents(HostView view) =>
-        [.. GetNetworks(view).Select(n => n.Parent!.Name).Distinct()];
+        [.. GetNetworks(view).Select(n => n.Parent!.Name).Distinct().OrderBy(p => p.Value, StringComparer.Ordinal)];
 
-    public static ImmutableArray<Hairpin> GetHairpins(HostView view) =>
-        [
-            .. GetNetworks(view)
-                .Where(n => n.Spec!.HasHairpin)
-                .GroupBy(n => n.Parent!.Name, (parent, networks) => GetHairpin(parent, networks)),
-        ];
-
-    /// <summary>Lets the other hosts and all routed containers reach the subnets with <c>nat=only</c>.</summary>
-    public DesiredNat Admit(IEnumerable<Ip> hosts)
-    {
-        var sources = hosts.Select(Prefix.Single).Concat(Rules?.Routed ?? []);
-        return this with { Hairpins = [.. Hairpins.Select(h => h with { Admitted = h.Admitted.Union(Select(h)) })] };
-
-        IEnumerable<Admission> Select(Hairpin hairpin) =>
-            hairpin.Protected.IsEmpty
-                ? []
-                : sources.Where(s => hairpin.Protected.Any(p => p.Family == s.Family)).Select(s => new Admission(s));
-    }
-
-    public static IEnumerable<Route> GetRoutes(HostView view) =>
-        from network in GetNetworks(view)
-        from address in network
-            .Holders.Values.Where(holder => !holder.IsReservation)
-            .SelectMany(holder => holder.Addresses)
-            .Concat(GetGatewaySubnets(network.Spec!).Select(s => s.Gateway!.Value))
-        select RouteTo(network, address);
-
-    public static Route RouteTo(HostNetworkState network, Ip address) =>
-        HostEndpoint.RouteTo(network.Network, address) with
-        {
-            Device = CreateNatLink.GetName(network.Parent!.Name),
-        };
-
-    /// <summary>Unused links are deleted last, because they tell a restarted daemon that a table may exist.</summary>
+    /// <summary>
+    /// Writes the table before any link, so that no container is ever unprotected, and deletes it after them. A parent
+    /// that this run creates needs a second write, which turns on its forwarding.
+    /// </summary>
     public FeatureOps Diff(ObservedKernel observed, IReadOnlySet<LinkName> available)
     {
-        var (hairpins, names) = (Hairpins, Parents.Select(CreateNatLink.GetName).ToHashSet());
-        var surplus = observed.Hairpins.ExceptBy(hairpins.Select(h => h.Parent), h => h.Parent);
-        names.UnionWith(hairpins.Select(h => Hairpin.GetBypass(h.Parent)));
-        var unused = observed.Links.Where(l =>
-            l.Alias is CreateNatLink.Alias or Hairpin.BypassAlias && !names.Contains(l.Name)
-        );
-        return new()
-        {
-            BeforeRoutes =
-            [
-                .. Parents
-                    .Where(available.Contains)
-                    .Select(parent => new CreateNatLink(parent) { HasHairpin = hairpins.Any(h => h.Parent == parent) })
-                    .Where(op => observed.Link(op.Name) is not { Up: true }),
-                .. hairpins
-                    .Where(h => available.Contains(h.Parent))
-                    .Except(observed.Hairpins)
-                    .Concat(surplus.Select(h => new Hairpin(h.Parent, [])))
-                    .Select(h => new SetHairpin(h)),
-            ],
-            AfterSlaves =
-            [
-                .. Equals(Rules, observed.Nat) ? [] : new[] { new SetNat(Rules) },
-                .. unused.Select(l => new DeleteLink(l.Name, l.Alias)),
-            ],
-        };
+        ImmutableArray<KernelOp> write = Equals(Rules, observed.Nat) ? [] : [new SetNat(Rules)];
+        if (Rules is null)
+            return new() { AfterSlaves = write };
+        var hasNewParent = Rules.Parents.Any(p => available.Contains(p) && observed.Link(p) is null);
+        return new() { BeforeParents = write, BeforeRoutes = hasNewParent ? [new SetNat(Rules)] : [] };
     }
 
     private static IEnumerable<HostNetworkState> GetNetworks(HostView view) =>
         view.Networks.Values.Where(n => n is { Spec.HasNat: true, Parent: not null });
 
-    private static Hairpin GetHairpin(LinkName parent, IEnumerable<HostNetworkState> networks) =>
-        new(parent, GetSubnets(networks))
-        {
-            Protected = GetSubnets(networks.Where(n => n.Spec!.HasOnlyNat)),
-            Admitted =
+    /// <summary>Applies <see cref="NatReach.IsOpen(NetworkSpec, NetworkSpec)"/> to single subnets and prefixes.</summary>
+    private static IEnumerable<NatOpening> GetOpenings(NetworkSpec network, List<NetworkSpec> all)
+    {
+        var own = network.Subnets.Select(s => s.Prefix).ToList();
+        List<Prefix> allowed = network.Internal
+            ? []
+            :
             [
-                .. from network in networks
-                from source in NatAllowOption.GetPrefixes(network.Spec!)
-                from subnet in network.Spec!.GetSubnets(source.Family)
-                select new Admission(source, subnet.Prefix),
-            ],
-        };
+                .. NatAllowOption.GetPrefixes(network),
+                .. NatAllowOption
+                    .GetNames(network)
+                    .SelectMany(name => all.Where(n => n.Name == name && !NatReach.IsInternal(n)))
+                    .SelectMany(n => n.Subnets, (_, subnet) => subnet.Prefix),
+            ];
+        var withoutNat =
+            from prefix in allowed
+            from other in all
+            where other is { HasNat: false, IsRouted: true }
+            from subnet in other.Subnets
+            where subnet.Prefix.Overlaps(prefix)
+            select prefix.Contains(subnet.Prefix) ? subnet.Prefix : prefix;
+        return Combine(own.Concat(allowed), own).Concat(Combine(own, [.. withoutNat]));
 
-    /// <summary>Omits closed networks, whose rules would take the gateway for one of their containers.</summary>
-    private static IEnumerable<SubnetSpec> GetGatewaySubnets(NetworkSpec spec) =>
-        spec.HasFullNat && PolicyOption.GetValue(spec) != PolicyOption.Closed
-            ? spec.Subnets.Where(s => s.Gateway is { } gateway && s.Prefix.Contains(gateway))
+        static IEnumerable<NatOpening> Combine(IEnumerable<Prefix> sources, List<Prefix> destinations) =>
+            from source in sources
+            from destination in destinations
+            where source.Family == destination.Family
+            select new NatOpening(source, destination);
+    }
+
+    private static IEnumerable<(Prefix, Ip)> GetGateways(NetworkSpec network) =>
+        from subnet in network.GetSubnets(IpFamily.V6)
+        let gateway = PrivateLink.GetGateway(subnet)
+        where !gateway.IsLinkLocal
+        select (subnet.Prefix, gateway);
+
+    private static IEnumerable<(Prefix, Ip)> GetOutgoing(NetworkSpec network, ObservedKernel kernel) =>
+        HostIpv4Option.Select(network, kernel) is { } address
+            ? network.GetSubnets(IpFamily.V4).Select(s => (s.Prefix, address))
             : [];
 
-    private static IEnumerable<(Prefix, Ip, Ip)> GetGateways(HostView view, ObservedKernel kernel) =>
-        from network in GetNetworks(view)
-        from subnet in GetGatewaySubnets(network.Spec!)
-        let parent = kernel.Link(network.Parent!.Name)?.Index
-        from host in kernel
-            .Addresses.Where(a => a is { Tentative: false, Address.Address: { IsLoopback: false, IsLinkLocal: false } })
-            .Where(a => a.Address.Address.Family == subnet.Prefix.Family)
-            .OrderBy(a => (a.LinkIndex != parent, a.MayFloat, a.Secondary))
-            .Take(1)
-        select (subnet.Prefix, subnet.Gateway!.Value, host.Address.Address);
-
-    private static IEnumerable<(Prefix Subnet, LinkName Parent)> WithParents(IEnumerable<HostNetworkState> networks) =>
-        networks
-            .SelectMany(n => n.Spec!.Subnets, (n, subnet) => (subnet.Prefix, n.Parent!.Name))
-            .OrderBy(s => s.Prefix.First);
-
     /// <summary>Returns the subnets in order. Omits nested ones, which nftables rejects in a set.</summary>
-    private static ImmutableArray<Prefix> GetSubnets(IEnumerable<HostNetworkState> networks)
+    private static ImmutableArray<Prefix> GetSubnets(IEnumerable<NetworkSpec> networks)
     {
         var result = ImmutableArray.CreateBuilder<Prefix>();
-        var subnets = networks.SelectMany(n => n.Spec!.Subnets, (_, subnet) => subnet.Prefix);
+        var subnets = networks.SelectMany(n => n.Subnets, (_, subnet) => subnet.Prefix);
         foreach (var subnet in subnets.OrderBy(s => s.First).ThenBy(s => s.Length))
         {
             if (result.Count == 0 || !result[^1].Contains(subnet))

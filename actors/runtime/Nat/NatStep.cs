@@ -3,7 +3,7 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Nat;
 
-/// <summary>Keeps the nftables table, the NAT links and conntrack in step with networks and endpoints.</summary>
+/// <summary>Keeps the nftables table, the private links and conntrack in step with networks and endpoints.</summary>
 public sealed class NatStep(NodeContext node, NetlinkWorkerPool netlink) : ReconcilerStep
 {
     private readonly PrivateLinkStep _links = new(node, netlink);
@@ -20,12 +20,9 @@ public sealed class NatStep(NodeContext node, NetlinkWorkerPool netlink) : Recon
     public override async Task Plan(ReconcilePlan plan)
     {
         var (view, observed) = (plan.View, plan.Observed);
-        var rules = DesiredNat.GetRules(view, node.Fabric, plan.Leaving, _observed = observed);
-        plan.Add(new DesiredNat(rules, []) { Hairpins = [] }.Admit(GetHosts(observed)), []);
-        PrivateLinkStep.Plan(plan);
         if (
-            rules is not null
-            || _hasTable
+            _hasTable
+            || !DesiredNat.GetParents(view).IsEmpty
             || observed.Tables.Contains(NatRules.Table)
             || observed.Links.Any(PrivateLink.IsGateway)
         )
@@ -34,11 +31,16 @@ public sealed class NatStep(NodeContext node, NetlinkWorkerPool netlink) : Recon
             plan.Observed = observed with { Nat = await netlink.ReadAfterOps(k => k.For<INatKernel>().ReadNat()) };
         }
 
+        _observed = observed;
+        _retainedHosts ??= [.. DesiredNat.FindHosts(plan.Observed)];
+        var rules = GetRules(view, plan.Leaving);
+        plan.Add(new DesiredNat(rules), []);
+        PrivateLinkStep.Plan(plan);
         _hasTable = (rules ?? plan.Observed.Nat) is not null;
     }
 
-    /// <summary>The table lists the subnets of all routed networks.</summary>
-    public override bool NeedsRun(NetworkSpec spec) => spec.HasNat || (spec.IsRouted && _hasTable);
+    /// <summary>The table lists the subnets of all routed networks, and of any that <c>nat_allow</c> names.</summary>
+    public override bool NeedsRun(NetworkSpec spec) => spec.HasNat || _hasTable;
 
     public override Task<KernelFault?> Publish(EndpointId endpoint, IReadOnlySet<EndpointId> leaving, bool isEdit) =>
         isEdit || node.View.Current.Endpoints.GetValueOrDefault(endpoint) is { Spec.Published: not null }
@@ -75,24 +77,15 @@ public sealed class NatStep(NodeContext node, NetlinkWorkerPool netlink) : Recon
         return result;
     }
 
-    private IEnumerable<Ip> GetHosts(ObservedKernel observed)
+    private NatRules? GetRules(HostView view, IReadOnlySet<EndpointId> leaving)
     {
         var isComplete = node.ReadModels.Routes.Current.KnowsAllHosts;
         var known = node.ReadModels.OtherHosts.Current;
-        _retainedHosts ??=
-        [
-            .. from hairpin in observed.Hairpins
-            from admission in hairpin.Admitted
-            where admission is { Subnet: null, Source.IsSingle: true }
-            select admission.Source.First,
-        ];
-        _retainedHosts.RemoveWhere(address => isComplete || known.ContainsKey(address));
-        return known.Keys.Concat(_retainedHosts);
+        _retainedHosts?.RemoveWhere(address => isComplete || known.ContainsKey(address));
+        return DesiredNat.GetRules(view, node.Fabric, leaving, _observed, known.Keys.Concat(_retainedHosts ?? []));
     }
 
     /// <summary>Sends the table before it waits, so that tables are applied in the order of their derivation.</summary>
     private async Task<KernelFault?> SetTable(IReadOnlySet<EndpointId> leaving) =>
-        (
-            await netlink.Apply([new SetNat(DesiredNat.GetRules(node.View.Current, node.Fabric, leaving, _observed))])
-        ).Faults[0];
+        (await netlink.Apply([new SetNat(GetRules(node.View.Current, leaving))])).Faults[0];
 }

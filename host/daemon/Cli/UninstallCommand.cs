@@ -25,7 +25,7 @@ public static class UninstallCommand
     {
         Features =
         [
-            new DesiredNat(null, []),
+            new DesiredNat(null),
             DesiredPrivateLinks.None,
             new DesiredServices(ServiceObjects.None),
             new DesiredWireGuard(null),

@@ -29,7 +29,7 @@ internal sealed record HairpinFilters(ObservedLink ParentLink, int NatLink)
     private Filter Deliver => new(Parent, Filter.Ingress, 0, DeliverPriority, ETH_P_ALL, Mark);
 
     /// <summary>Tags translated packets for the <see cref="BypassLink"/>. A redirect would detach conntrack.</summary>
-    private Filter Bypass => new(Parent, Filter.Ingress, 0, BypassPriority, ETH_P_ALL, NatLayout.TranslatedMark);
+    private Filter Bypass => new(Parent, Filter.Ingress, 0, BypassPriority, ETH_P_ALL, PolicyRule.TranslatedMark);
 
     /// <summary>Returns the filters in the order of installation, in which no packet loops or is lost.</summary>
     public List<FilterReply> List(Hairpin hairpin) =>
@@ -143,7 +143,7 @@ internal sealed record HairpinFilters(ObservedLink ParentLink, int NatLink)
 
     private static void WriteTagging(ref NetlinkWriter writer)
     {
-        writer.U32(TCA_FW_MASK, NatLayout.TranslatedMark);
+        writer.U32(TCA_FW_MASK, PolicyRule.TranslatedMark);
         var actions = writer.Open(TCA_FW_ACT);
         var parameters = new tc_vlan { action = TC_ACT_OK, v_action = TCA_VLAN_ACT_PUSH };
         var push = FilterMessages.BeginAction(ref writer, "vlan", TCA_VLAN_PARMS, parameters);

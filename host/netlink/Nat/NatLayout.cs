@@ -1,38 +1,42 @@
-using System.Collections.Immutable;
 using System.Text;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Netlink.Nftables;
+using IpvlanActors.Netlink.Policy;
 using static IpvlanActors.Netlink.Uapi.NfFilters;
 using static IpvlanActors.Netlink.Uapi.NfTables;
 
 namespace IpvlanActors.Netlink.Nat;
 
-/// <summary>Encodes <see cref="NatRules"/> as an nftables table.</summary>
-internal sealed class NatLayout
+/// <summary>Encodes <see cref="NatRules"/> as an nftables table. See actors/design/nat.md.</summary>
+internal sealed class NatLayout(NatRules rules, TransitLinks links)
 {
-    /// <summary>
-    /// The mark bit of translated packets. On output it triggers a second route lookup, because ipvlan considers only
-    /// routes through the parent. On a bridge's input it selects the <see cref="BypassLink"/>.
-    /// </summary>
-    public const uint TranslatedMark = 0x100000;
-
     private const AddressField Source = AddressField.Source;
     private const AddressField Destination = AddressField.Destination;
 
+    // The sets, each of which exists once per family.
+    private const string Nat = "sources";
+    private const string Routed = "routed";
+    private const string Internal = "internal";
+    private const string Closed = "closed";
+    private const string Private = "private";
+    private const string Hosts = "hosts";
+    private const string Admit = "admit";
+    private const string Clients = "clients";
+
+    /// <summary>The conntrack state bits of established and related packets.</summary>
+    private const uint Established = 2 | 4;
+
+    private const byte IcmpRedirect = 5;
+    private const byte Icmp6Redirect = 137;
+
     private static readonly Prefix Loopback4 = Prefix.Parse("127.0.0.0/8");
     private static readonly Prefix Loopback6 = Prefix.Parse("::1/128");
-    private static readonly IpFamily[] Families = [IpFamily.V4, IpFamily.V6];
 
     private readonly RuleBuilder _rule = new();
     private readonly NftTable _table = new();
-    private readonly List<NftRule> _confine = [];
-    private readonly List<NftRule> _isolate = [];
-    private readonly List<NftRule> _reroute = [];
-    private readonly List<NftRule> _postrouting = [];
+    private readonly IpFamily[] _families = [.. rules.Sources.Select(s => s.Family).Distinct()];
 
-    /// <param name="forwarding">The parents that forward IPv4 only because ipvland has turned that on.</param>
-    public static NftTable Create(NatRules rules, IReadOnlyCollection<LinkName>? forwarding = null) =>
-        new NatLayout().Build(rules, forwarding ?? []);
+    public static NftTable Create(NatRules rules, TransitLinks links) => new NatLayout(rules, links).Build();
 
     /// <summary>The copy's NAT chains run first, to precede an outdated table from a saved firewall.</summary>
     public static NftTable CreateGuard(NftTable original)
@@ -44,209 +48,286 @@ internal sealed class NatLayout
         return guard;
     }
 
-    private static string GetName(string set, IpFamily family) => set + (family == IpFamily.V4 ? 4 : 6);
+    /// <summary>Returns the hosts that an installed table admits.</summary>
+    public static ValueList<Ip> GetHosts(NftTable installed) =>
+        [
+            .. new[] { IpFamily.V4, IpFamily.V6 }
+                .SelectMany(family => installed.Sets.GetValueOrDefault(GetName(Hosts, family))?.Elements ?? [])
+                .Select(element => Ip.FromNetworkBytes(element.Key.Span))
+                .Order(),
+        ];
 
-    private NftTable Build(NatRules rules, IReadOnlyCollection<LinkName> forwarding)
+    internal static string GetName(string set, IpFamily family) => set + (family == IpFamily.V4 ? 4 : 6);
+
+    private static NftSet ToRanges(IpFamily family, IEnumerable<Prefix> prefixes) =>
+        NftSet.FromRanges(
+            family,
+            prefixes
+                .Where(p => p.Family == family)
+                .Select(p => (RuleBuilder.ToBytes(p.First), RuleBuilder.ToBytes(p.Last)))
+        );
+
+    private NftTable Build()
     {
-        _confine.AddRange(
-            _rule.Direction(IP_CT_DIR_REPLY).Return(),
-            IsForwardedPort().Return(),
-            _rule.IsLocal(Destination).Return()
-        );
-        foreach (var (index, hairpin) in rules.Hairpins.Index())
-            AddHairpin(hairpin, $"hairpin{index}_", rules);
-        foreach (var family in Families)
-            AddFamily(rules, family);
-        _isolate.Add(IsIn(IpFamily.V6, "sources6", "routed6").Jump("confine"));
-        foreach (var (subnet, parent) in rules.Confined)
-            _confine.Add(_rule.Address(subnet, isSource: true).Link(NFT_META_OIFNAME, parent, isNegated: true).Drop());
-        _postrouting.Add(IsToNatLink().Address(Loopback4, isSource: true).Masquerade());
-
-        var chains = _table.Chains;
-        chains["ports"] = new([.. rules.Forwards.Select(Forward)]);
-
-        // Replies to clients that have a route to the container are not translated, and stay on the parent.
-        chains["mark_translated"] = new([
-            _rule.Direction(IP_CT_DIR_ORIGINAL).AddPacketMark(TranslatedMark),
-            IsForwardedPort().AddPacketMark(TranslatedMark),
-            _rule.IsLocal(Destination).AddPacketMark(TranslatedMark),
-        ]);
-        chains["confine"] = new(_confine);
-
-        // Precedes destination NAT, which gives replies to the host's own clients a loopback destination.
-        chains["protect_loopback"] = new(
-            [ProtectLoopback(Loopback4), ProtectLoopback(Loopback6)],
-            new(NF_INET_LOCAL_OUT, -300)
-        );
-
-        // Precedes source NAT. Unlike a NAT chain, it also sees the packets of connections that already exist.
-        chains["isolate"] = new(_isolate, new(NF_INET_POST_ROUTING, 99));
-
-        // A machine on the segment must not reach ports that are published only on 127.0.0.1.
-        chains["prerouting"] = ToPorts(NF_INET_PRE_ROUTING, except: Loopback4, []);
-
-        // The kernel does not route packets from ::1. Leave them to be refused, so that clients try 127.0.0.1.
-        chains["output"] = ToPorts(NF_INET_LOCAL_OUT, except: Loopback6, [.. rules.Gateways.SelectMany(ToHost)]);
-        chains["reroute"] = new(_reroute, new(NF_INET_LOCAL_OUT, -150) { Type = "route" });
-        chains["postrouting"] = new(_postrouting, new(NF_INET_POST_ROUTING, 100) { Type = "nat" });
-        if (!rules.Hairpins.IsEmpty)
-            chains["bridged"] = MarkBridged(rules.Hairpins.SelectMany(h => h.Subnets));
-        if (forwarding.Count > 0 || rules.Hairpins.Any(h => !h.Protected.IsEmpty))
-            chains["transit"] = LimitTransit(rules.Hairpins, forwarding);
+        foreach (var family in _families)
+            AddSets(family);
+        AddGatewayChecks();
+        AddPorts();
+        AddIsolation();
+        AddSourceTranslation();
         if (!rules.ServiceAddresses.IsEmpty)
-            chains["services"] = CloseHostPorts(rules.ServiceAddresses);
+            AddServiceAddresses();
         return _table;
     }
 
-    private NftChain ToPorts(uint hook, Prefix except, NftRule[] others) =>
-        new(
-            [_rule.Address(except, isSource: false).Return(), _rule.IsLocal(Destination).Jump("ports"), .. others],
-            new(hook, -100) { Type = "nat" }
-        );
-
-    /// <summary>Containers reach the host and its published ports at their gateway, as on a bridge.</summary>
-    private NftRule[] ToHost((Prefix Subnet, Ip Gateway, Ip Host) gateway)
+    private void AddSets(IpFamily family)
     {
-        return [IsToGateway().Jump("ports"), IsToGateway().Dnat(new(gateway.Host, 0))];
-
-        RuleBuilder IsToGateway() =>
-            _rule
-                .Address(gateway.Subnet, isSource: true)
-                .Address(RuleBuilder.GetOffset(gateway.Host.Family, isSource: false), Prefix.Single(gateway.Gateway));
+        var sets = _table.Sets;
+        sets[GetName(Nat, family)] = ToRanges(family, rules.Sources);
+        sets[GetName(Routed, family)] = ToRanges(family, rules.Routed);
+        sets[GetName(Internal, family)] = ToRanges(family, rules.Internal);
+        sets[GetName(Closed, family)] = ToRanges(family, rules.Closed);
+        sets[GetName(Private, family)] = ToRanges(family, rules.Private);
+        var hosts = new NftSet(NftSetKind.Keys, family, []) { Fields = RecordFields.Source };
+        sets[GetName(Hosts, family)] = hosts with { Elements = [.. hosts.Encode(rules.Hosts)] };
+        AddMap(Admit, family, rules.Openings, rule => rule.Accept());
+        AddMap(Clients, family, rules.GetClients(), rule => rule.Masquerade());
     }
 
-    /// <summary>
-    /// Drops what the host would forward to a protected subnet from links without <see cref="AdmissionFilters"/>, and
-    /// unrelated packets that it would forward only because of ipvland.
-    /// </summary>
-    private NftChain LimitTransit(ImmutableArray<Hairpin> hairpins, IEnumerable<LinkName> forwarding)
+    /// <summary>Maps each routed subnet to a chain with its openings, so that other networks add no cost.</summary>
+    private void AddMap(string name, IpFamily family, IEnumerable<NatOpening> openings, Func<RuleBuilder, NftRule> end)
     {
-        List<NftRule> rules = [_rule.Direction(IP_CT_DIR_REPLY).Return(), IsForwardedPort().Return()];
-        foreach (var hairpin in hairpins)
+        var (map, subnets) = (
+            new NftSet(NftSetKind.RangeDispatch, family, []),
+            rules.Routed.Select(s => s.First).ToList()
+        );
+        foreach (var group in openings.Where(o => o.Destination.Family == family).GroupBy(FindSubnet))
         {
-            // With br_netfilter, the frames of other machines on a bridge pass this hook too.
-            rules.Add(
-                IsFromBridge().Link(NFT_META_IIFNAME, hairpin.Parent).Link(NFT_META_OIFNAME, hairpin.Parent).Return()
-            );
-            rules.AddRange(
-                hairpin
-                    .Admitted.OrderBy(a => (a.Subnet!.Value.First, a.Source.First, a.Source.Length))
-                    .Select(a =>
-                        _rule.Address(a.Subnet!.Value, isSource: false).Address(a.Source, isSource: true).Return()
-                    )
-            );
-            rules.AddRange(
-                from subnet in hairpin.Protected
-                from link in new[] { hairpin.NatLink, hairpin.Parent }
-                select _rule
-                    .Address(subnet, isSource: false)
-                    .AddressIn(subnet.Family, Source, GetName("routed", subnet.Family), isNegated: true)
-                    .Link(NFT_META_OIFNAME, link)
-                    .Drop()
+            var chain = $"{GetName(name, family)}_{map.Elements.Count / 2}";
+            _table.Chains[chain] = new([.. group.Select(o => end(IsBetween(o.Source, o.Destination)))]);
+            map.Elements.UnionWith(
+                ToRanges(family, [group.Key]).Elements.Select(e => e.EndsRange ? e : e with { Chain = chain })
             );
         }
 
-        rules.AddRange(
-            forwarding.Select(parent =>
-                _rule
-                    .Link(NFT_META_IIFNAME, parent)
-                    .Family(IpFamily.V4)
-                    .AddressIn(IpFamily.V4, Destination, "routed4", isNegated: true)
-                    .Drop()
-            )
+        _table.Sets[GetName(name, family)] = map;
+
+        Prefix FindSubnet(NatOpening opening)
+        {
+            var index = subnets.BinarySearch(opening.Destination.First);
+            return rules.Routed[index >= 0 ? index : ~index - 1];
+        }
+    }
+
+    private void AddGatewayChecks()
+    {
+        var chains = _table.Chains;
+
+        // Precedes conntrack. Unlike a veth pair into the container, a macvlan link keeps the container's mark.
+        chains["raw"] = new([IsGateway(NFT_META_IIFNAME).Goto("from_container")], new(NF_INET_PRE_ROUTING, -310));
+        chains["from_container"] = new([
+            _rule.FailsReversePath().Drop(),
+            _rule.Address(Loopback4, isSource: false).Drop(), // The gateway has route_localnet.
+            _rule.ClearPacketMark(),
+        ]);
+
+        // A container that obeyed a redirect would try to reach its sibling directly, which a private link prevents.
+        chains["redirects"] = new(
+            [
+                IsIcmp(IpFamily.V4, IcmpRedirect).Meta(NFT_META_OIFNAME, GatewayPrefix).Drop(),
+                links.HasIpv6
+                    ? IsIcmp(IpFamily.V6, Icmp6Redirect).Drop()
+                    : IsIcmp(IpFamily.V6, Icmp6Redirect).Meta(NFT_META_OIFNAME, GatewayPrefix).Drop(),
+            ],
+            new(NF_INET_LOCAL_OUT, 0)
         );
-        return new(rules, new(NF_INET_FORWARD, 0));
+        if (rules.TunnelPort is null)
+            return;
+
+        // Follows destination NAT. Only packets that keep the container's address may take the tunnel to a host.
+        chains["route"] = new(
+            ForFamilies(f => [IsGateway(NFT_META_IIFNAME).In(f, Destination, Hosts).Goto("mark_translated")]),
+            new(NF_INET_PRE_ROUTING, -99)
+        );
+        chains["mark_translated"] = new([
+            _rule.Direction(IP_CT_DIR_ORIGINAL).AddPacketMark(PolicyRule.TranslatedMark),
+            IsTranslated().AddPacketMark(PolicyRule.TranslatedMark),
+        ]);
+    }
+
+    private void AddPorts()
+    {
+        _table.Chains["ports"] = new([.. rules.Forwards.Select(Forward)]);
+
+        // A machine on the segment must not reach ports that are published only on 127.0.0.1.
+        _table.Chains["prerouting"] = ToPorts(NF_INET_PRE_ROUTING, except: Loopback4);
+
+        // The kernel does not route packets from ::1, so they are left to the relay.
+        _table.Chains["output"] = ToPorts(NF_INET_LOCAL_OUT, except: Loopback6);
+
+        NftChain ToPorts(uint hook, Prefix except) =>
+            new(
+                [_rule.Address(except, isSource: false).Return(), _rule.IsLocal(Destination).Jump("ports")],
+                new(hook, -100) { Type = "nat" }
+            );
+    }
+
+    private void AddIsolation()
+    {
+        _table.Chains["forward"] = new(
+            [
+                .. rules.TunnelPort is { } port ? ForFamilies(f => [CloseTunnelPort(f, port)]) : [],
+                _rule.HasBits(NFT_CT_STATE, Established).Accept(),
+                .. ForFamilies(Isolate),
+                IsGateway(NFT_META_IIFNAME).Goto("outbound"),
+                .. ForFamilies(f => [_rule.In(f, Source, Nat).Jump("outbound")]),
+                .. LimitTransit(),
+            ],
+            new(NF_INET_FORWARD, 0)
+        );
+        _table.Chains["outbound"] = new([
+            IsTranslated().Return(),
+            .. ForFamilies(f =>
+                [_rule.In(f, Destination, Routed).NotIn(f, Destination, Closed).NotIn(f, Source, Closed).Drop()]
+            ),
+            .. links.RuntimeBridges.Select(link => _rule.Link(NFT_META_OIFNAME, link).Drop()),
+            .. links.Lookalikes.Select(link => _rule.Link(NFT_META_OIFNAME, link).Return()),
+            .. HostRouting.RuntimePrefixes.Select(p => _rule.Meta(NFT_META_OIFNAME, Encoding.ASCII.GetBytes(p)).Drop()),
+        ]);
+
+        // Applies to replies too, so it precedes the rule for established connections.
+        NftRule CloseTunnelPort(IpFamily f, ushort port) =>
+            _rule
+                .Service(new(PortRange.Udp, port, port), RuleBuilder.DestinationPort)
+                .In(f, Source, Nat)
+                .NotIn(f, Destination, Routed)
+                .Drop();
+    }
+
+    private NftRule[] Isolate(IpFamily f) =>
+        [
+            _rule.In(f, Source, Internal).NotIn(f, Destination, Internal).Drop(),
+            _rule.Dispatch(f, isSource: false, GetName(Admit, f)),
+            _rule.In(f, Destination, Nat).In(f, Source, Hosts).Accept(),
+            _rule.In(f, Destination, Internal).Drop(),
+            IsTranslated().In(f, Destination, Nat).Accept(),
+            _rule.In(f, Destination, Nat).In(f, Destination, Closed).Accept(),
+            _rule.In(f, Destination, Nat).Drop(),
+        ];
+
+    /// <summary>Drops the other packets that the host would forward only because of ipvland.</summary>
+    private IEnumerable<NftRule> LimitTransit()
+    {
+        foreach (var bridge in links.Bridges)
+            yield return _rule.Link(NFT_META_IIFNAME, bridge).Link(NFT_META_OIFNAME, bridge).Accept();
+        foreach (var link in links.Ipv4)
+            yield return _rule.Family(IpFamily.V4).Link(NFT_META_IIFNAME, link).Drop();
+        foreach (var link in links.ForcedIpv6)
+            yield return _rule.Link(NFT_META_IIFNAME, link).Accept();
+        if (links.HasIpv6)
+            yield return _rule.Family(IpFamily.V6).Drop();
+    }
+
+    private void AddSourceTranslation()
+    {
+        var chains = _table.Chains;
+
+        // Precedes iptables, where a rule for everything on the parent would give containers their host's rights.
+        chains["keep_source"] = new(
+            [
+                IsTranslated().Return(),
+                _rule.IsLocal(Source).Return(),
+                .. ForFamilies(f =>
+                    [
+                        _rule.In(f, Source, Nat).In(f, Destination, Routed).KeepSource(f),
+                        _rule.In(f, Source, Routed).In(f, Destination, Nat).KeepSource(f),
+                    ]
+                ),
+            ],
+            new(NF_INET_POST_ROUTING, 90) { Type = "nat" }
+        );
+
+        // Follows iptables, because the first chain that translates a connection decides.
+        chains["postrouting"] = new(
+            [
+                IsGateway(NFT_META_OIFNAME).Goto("to_container"),
+                _rule.HasPacketMark(NatRules.ExemptMark).Return(),
+                _rule.IsLocal(Destination).Return(),
+                .. ForFamilies(f =>
+                    [
+                        _rule.In(f, Destination, Nat).Goto("to_other_host"),
+                        _rule.In(f, Source, Nat).NotIn(f, Destination, Routed).Goto("to_outside"),
+                    ]
+                ),
+            ],
+            new(NF_INET_POST_ROUTING, 110) { Type = "nat" }
+        );
+        chains["to_outside"] = new([
+            .. rules.Outgoing.Select(o => _rule.Address(o.Subnet, isSource: true).Snat(o.Address)),
+            _rule.Masquerade(),
+        ]);
+        chains["to_container"] = new([.. HideLocalClients()]);
+        chains["as_gateway"] = new([
+            .. rules.Gateways.Select(g => _rule.Address(g.Subnet, isSource: false).Snat(g.Address)),
+            _rule.Masquerade(),
+        ]);
+        chains["to_other_host"] = new([.. _families.SelectMany(HideRemoteClients)]);
+        chains["to_closed"] = new([
+            .. rules.Parents.Select(parent => _rule.Link(NFT_META_IIFNAME, parent).Accept()),
+            _rule.Masquerade(),
+        ]);
+    }
+
+    /// <summary>Gives the gateway's address to the clients that a local container cannot reply to through it.</summary>
+    private IEnumerable<NftRule> HideLocalClients()
+    {
+        yield return _rule.Address(Loopback4, isSource: true).Goto("as_gateway");
+        foreach (var target in rules.Forwards.Select(f => Prefix.Single(f.Target)).Distinct())
+        {
+            if (rules.Private.Any(subnet => subnet.Contains(target)))
+                yield return IsBetween(target, target).Goto("as_gateway");
+        }
+
+        foreach (var f in _families)
+        {
+            // A pod's reply passes the host, so a Service keeps the client's address for NetworkPolicies.
+            yield return _rule.In(f, Source, Private).In(f, Destination, Private).Return();
+            yield return IsTranslated().In(f, Source, Nat).Goto("as_gateway");
+            yield return _rule.In(f, Destination, Internal).NotIn(f, Source, Internal).Goto("as_gateway");
+        }
     }
 
     /// <summary>
-    /// Follows destination NAT. With <c>br_netfilter</c>, a bridge runs this hook before its filters and ipvlan.
-    /// Bypassed packets do not pass it again, so any from the bypass link were tagged by another machine.
+    /// Gives this host's address to the clients that another host cannot reply to, or would not admit. Each rule needs
+    /// its own proof of admission, because the packets of ipvlan links arrive here without passing the forward hook.
     /// </summary>
-    private NftChain MarkBridged(IEnumerable<Prefix> subnets)
-    {
-        List<NftRule> rules = [_rule.Meta(NFT_META_IIFNAME, Encoding.ASCII.GetBytes(Hairpin.BypassPrefix)).Drop()];
-        foreach (var subnet in subnets)
-            rules.AddRange(Mark(subnet, IPS_DST_NAT, IP_CT_DIR_ORIGINAL), Mark(subnet, IPS_SRC_NAT, IP_CT_DIR_REPLY));
-        return new(rules, new(NF_INET_PRE_ROUTING, -99));
+    private NftRule[] HideRemoteClients(IpFamily f) =>
+        [
+            _rule.IsLocal(Source).In(f, Source, Nat).Masquerade(),
+            _rule
+                .IsLocal(Source, isNegated: true)
+                .NotIn(f, Source, Routed)
+                .In(f, Destination, Closed)
+                .Goto("to_closed"),
+            _rule
+                .IsLocal(Source, isNegated: true)
+                .NotIn(f, Source, Routed)
+                .Dispatch(f, isSource: false, GetName(Clients, f)),
+            _rule.Dispatch(f, isSource: false, GetName(Admit, f)),
+            IsTranslated().NotIn(f, Destination, Closed).Masquerade(),
+        ];
 
-        NftRule Mark(Prefix subnet, uint translation, byte direction) =>
-            IsFromBridge()
-                .HasBits(NFT_CT_STATUS, translation)
-                .Direction(direction)
-                .Address(subnet, isSource: false)
-                .AddPacketMark(TranslatedMark);
-    }
-
-    /// <summary>Connections to published ports have another destination by the time they reach this hook.</summary>
-    private NftChain CloseHostPorts(IEnumerable<Ip> addresses) =>
-        new(
+    /// <summary>Connections to published ports have another destination, and do not reach this hook.</summary>
+    private void AddServiceAddresses() =>
+        _table.Chains["services"] = new(
             [
                 _rule.Meta(NFT_META_L4PROTO, PortRange.Icmp).Return(),
                 _rule.Meta(NFT_META_L4PROTO, PortRange.Icmp6).Return(),
                 _rule.Direction(IP_CT_DIR_REPLY).Return(),
-                .. addresses.Select(a => _rule.Address(Prefix.Single(a), isSource: false).Drop()),
+                .. rules.ServiceAddresses.Select(a => _rule.Address(Prefix.Single(a), isSource: false).Drop()),
             ],
             new(NF_INET_LOCAL_IN, 0)
         );
-
-    private void AddFamily(NatRules rules, IpFamily family)
-    {
-        var (sources, routed) = (AddSet("sources", family, rules.Sources), AddSet("routed", family, rules.Routed));
-        _reroute.Add(IsOutbound().Jump("mark_translated"));
-        _postrouting.Add(IsOutbound().IsLocal(Destination, isNegated: true).Masquerade());
-
-        // Hides a client that the container would reply to directly. Such a reply would bypass the host, and so keep
-        // the container's address and port.
-        _postrouting.Add(IsToNatLink().Family(family).AddressIn(family, Source, routed).Masquerade());
-        if (rules.TunnelPort is { } port)
-        {
-            _rule.Service(new(PortRange.Udp, port, port), RuleBuilder.DestinationPort);
-            _isolate.Add(IsOutbound().IsLocal(Destination, isNegated: true).Drop());
-        }
-
-        RuleBuilder IsOutbound() =>
-            _rule
-                .Family(family)
-                .AddressIn(family, Source, sources)
-                .AddressIn(family, Destination, routed, isNegated: true);
-    }
-
-    /// <summary>
-    /// Routes traffic between the containers of a parent through its NAT link, and keeps its source address. Only a
-    /// container that reaches its own published port is masqueraded, because its reply would not leave the container.
-    /// </summary>
-    private void AddHairpin(Hairpin hairpin, string name, NatRules rules)
-    {
-        var targets = rules
-            .Forwards.Select(f => f.Target)
-            .Distinct()
-            .Where(t => hairpin.Subnets.Any(s => s.Contains(t)));
-        foreach (var own in targets.Select(Prefix.Single))
-        {
-            _postrouting.Add(
-                _rule
-                    .Address(own, isSource: true)
-                    .Address(RuleBuilder.GetOffset(own.Family, isSource: false), own)
-                    .Masquerade()
-            );
-        }
-
-        foreach (var family in hairpin.Subnets.Select(s => s.Family).Distinct())
-        {
-            var set = AddSet(name, family, hairpin.Subnets);
-            _postrouting.Add(IsIn(family, set, set).Return());
-
-            // IPv6 finds the route through the NAT link in the first lookup.
-            if (family == IpFamily.V4)
-                _reroute.Add(IsIn(family, set, set).AddPacketMark(TranslatedMark));
-            else
-                _confine.Add(IsIn(family, set, set).Link(NFT_META_OIFNAME, hairpin.NatLink).Return());
-        }
-    }
-
-    /// <summary>Drops containers' packets for a loopback address, which the host would route like its own.</summary>
-    private NftRule ProtectLoopback(Prefix loopback) =>
-        _rule.Address(loopback, isSource: false).IsLocal(Source, isNegated: true).Drop();
 
     private NftRule Forward(PortForward forward)
     {
@@ -260,26 +341,32 @@ internal sealed class NatLayout
             .Dnat(new(target, port.Following == 0 ? port.Port : default));
     }
 
-    private string AddSet(string name, IpFamily family, IEnumerable<Prefix> prefixes)
-    {
-        var own = prefixes.Where(p => p.Family == family).OrderBy(p => p.First);
-        name = GetName(name, family);
-        _table.Sets[name] = NftSet.FromRanges(
-            family,
-            own.Select(p => (RuleBuilder.ToBytes(p.First), RuleBuilder.ToBytes(p.Last)))
-        );
-        return name;
-    }
+    private List<NftRule> ForFamilies(Func<IpFamily, NftRule[]> create) => [.. _families.SelectMany(create)];
 
-    private RuleBuilder IsIn(IpFamily family, string sources, string destinations) =>
-        _rule.Family(family).AddressIn(family, Source, sources).AddressIn(family, Destination, destinations);
+    private RuleBuilder IsBetween(Prefix source, Prefix destination) =>
+        _rule
+            .Address(destination, isSource: false)
+            .Address(RuleBuilder.GetOffset(source.Family, isSource: true), source);
 
-    /// <summary>A physical link has no kind, so a negated match could not exclude it.</summary>
-    private RuleBuilder IsFromBridge() => _rule.Meta(NFT_META_IIFKIND, [.. "bridge"u8, .. new byte[10]]);
+    private RuleBuilder IsIcmp(IpFamily family, byte type) =>
+        _rule
+            .Meta(NFT_META_L4PROTO, family == IpFamily.V4 ? PortRange.Icmp : PortRange.Icmp6)
+            .Payload(NFT_PAYLOAD_TRANSPORT_HEADER, 0, type);
 
-    private RuleBuilder IsForwardedPort() => _rule.HasBits(NFT_CT_STATUS, IPS_DST_NAT);
+    private static byte[] GatewayPrefix => Encoding.ASCII.GetBytes(PrivateLink.GatewayPrefix);
 
-    /// <summary>Matches a connection to a published port as it leaves for its container.</summary>
-    private RuleBuilder IsToNatLink() =>
-        IsForwardedPort().Meta(NFT_META_OIFNAME, Encoding.ASCII.GetBytes(CreateNatLink.NamePrefix));
+    private RuleBuilder IsGateway(uint key) => _rule.Meta(key, GatewayPrefix);
+
+    /// <summary>Matches a connection to a published port or a Service.</summary>
+    private RuleBuilder IsTranslated() => _rule.HasBits(NFT_CT_STATUS, IPS_DST_NAT);
+}
+
+/// <summary>Looks up addresses in the NAT table's sets.</summary>
+file static class SetLookups
+{
+    public static RuleBuilder In(this RuleBuilder rule, IpFamily family, AddressField field, string set) =>
+        rule.Family(family).AddressIn(family, field, NatLayout.GetName(set, family));
+
+    public static RuleBuilder NotIn(this RuleBuilder rule, IpFamily family, AddressField field, string set) =>
+        rule.Family(family).AddressIn(family, field, NatLayout.GetName(set, family), isNegated: true);
 }

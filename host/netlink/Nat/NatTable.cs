@@ -8,9 +8,12 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
 {
     private readonly GuardTable _guard = new(connection, NatRules.Table);
     private readonly HostForwarding _forwarding = new(connection);
-    private readonly ParentForwarding _parents = new(connection);
+    private readonly HostRouting _routing = new(connection);
     private readonly PortRelays _relays = new(connection);
-    private (NatRules Rules, NftTable Table, long Handle, List<LinkName> Parents)? _written;
+    private (NatRules Rules, NftTable Table, long Handle, TransitLinks Links)? _written;
+
+    /// <summary>The last rules that were in force, even if another program has changed the table since.</summary>
+    private NatRules? _applied;
 
     public PublishedPort? FindBoundPort(PortList ports) =>
         connection.RunInHost(() => HostPorts.FindBound(ports, _relays.Has));
@@ -30,12 +33,17 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
 
     public KernelFault? Set(SetNat op)
     {
-        var (previous, parents) = (_written?.Rules, _parents.FindOwn(op.Rules));
-        var table = op.Rules is null ? new() : NatLayout.Create(op.Rules, parents);
+        // The other firewalls take time to read, and a change of the published ports does not concern them.
+        var previous = _written?.Rules;
+        var known =
+            previous is not null && op.Rules is not null && HasSameScope(previous, op.Rules) ? _written?.Links : null;
+        var firewall = known is null ? _forwarding.Compare(op.Rules) : null;
+        var links = known ?? _routing.Find(op.Rules, firewall!.DockerBridges);
+        var table = op.Rules is null ? new() : NatLayout.Create(op.Rules, links);
 
         // Forwarding is on only while the table limits it.
-        if (_written?.Parents.SequenceEqual(parents) != true)
-            _parents.Restore(parents);
+        if (known is null)
+            _routing.Restore(links);
         _relays.Set(op.Rules?.Relays ?? []);
         _written = null;
         long handle;
@@ -56,27 +64,18 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
         if (op.Rules is not { } rules)
         {
             _guard.Write(table);
-            return _forwarding.Set(null, previous);
+            _applied = null;
+            return _forwarding.Apply(firewall!);
         }
 
         _guard.Replace(NatLayout.CreateGuard(table));
-        _parents.Enable(parents);
-        if (_forwarding.Set(rules, previous) is { } refused)
+        if (known is null)
+            _routing.Enable(links);
+        if (firewall is not null && _forwarding.Apply(firewall) is { } refused)
             return refused;
-
-        // Scanning conntrack takes time on a busy host, and new TCP ports have no entries that bypass them.
-        if (
-            previous?.Sources.SequenceEqual(rules.Sources) != true
-            || rules.Forwards.Except(previous.Forwards).Any(f => f.Port.Protocol == PortProtocol.Udp)
-        )
-        {
-            var local = KernelTables.Addresses(connection.Host).Select(a => a.Address.Address).ToHashSet();
-            Conntrack.Delete(connection, c => rules.IsBypassedBy(c, IsLocal) || rules.IsMisdirected(c, IsLocal));
-
-            bool IsLocal(Ip address) => address.IsLoopback || local.Contains(address);
-        }
-
-        _written = (rules, table, handle, parents);
+        if (previous is null || MayOutdateConnections(previous, rules))
+            DeleteOutdatedConnections(rules);
+        (_written, _applied) = ((rules, table, handle, links), rules);
         return null;
     }
 
@@ -90,6 +89,31 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
     {
         _relays.Set([]);
         _guard.Dispose();
+    }
+
+    private bool HasSameScope(NatRules previous, NatRules next) =>
+        previous.Sources == next.Sources
+        && previous.Parents == next.Parents
+        && previous.Openings == next.Openings
+        && previous.Closed == next.Closed
+        && next.Parents.All(parent => connection.ReadForwarding(parent) != HostRouting.Off);
+
+    /// <summary>Scanning conntrack takes time on a busy host, and new TCP ports have no entries that bypass them.</summary>
+    private static bool MayOutdateConnections(NatRules previous, NatRules next) =>
+        previous.Routed != next.Routed
+        || previous.Openings != next.Openings
+        || previous.Closed != next.Closed
+        || previous.Hosts.Except(next.Hosts).Any()
+        || next.Forwards.Except(previous.Forwards).Any(f => f.Port.Protocol == PortProtocol.Udp);
+
+    private void DeleteOutdatedConnections(NatRules rules)
+    {
+        var local = KernelTables.Addresses(connection.Host).Select(a => a.Address.Address).ToHashSet();
+        Conntrack.Delete(connection, c =>
+            rules.IsBypassedBy(c, IsLocal) || rules.IsMisdirected(c, IsLocal) || rules.Revokes(_applied, c, IsLocal)
+        );
+
+        bool IsLocal(Ip address) => address.IsLoopback || local.Contains(address);
     }
 
     /// <summary>A missing expression or chain type is ENOENT. Without nftables, a read fails with EINVAL too.</summary>
@@ -114,12 +138,13 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
     {
         var handle = GetHandle(socket);
         if (
-            _written is not var (rules, table, written, parents)
+            _written is not var (rules, table, written, links)
             || handle != written
             || !NftTableWriter.IsInstalled(socket, NfTables.NFPROTO_INET, NatRules.Table, table)
             || new NftReader(socket, NfTables.NFPROTO_INET, NatRules.Table).HasDropPolicy()
-            || !_parents.IsSet(rules, parents)
-            || !_forwarding.IsSet(rules)
+            || _forwarding.Compare(rules) is not { Commands.Count: 0 } firewall
+            || _routing.Find(rules, firewall.DockerBridges) != links
+            || !_routing.IsEnabled(links)
         )
         {
             _written = null;
@@ -127,6 +152,12 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
 
         if (_written is { } intact)
             _relays.Set(intact.Rules.Relays); // Another program may have given up a port.
-        return handle is null ? null : _written?.Rules ?? NatRules.Unknown;
+        return handle is null
+            ? null
+            : _written?.Rules
+                ?? NatRules.Unknown with
+                {
+                    Hosts = NatLayout.GetHosts(new NftReader(socket, NfTables.NFPROTO_INET, NatRules.Table).Read()),
+                };
     }
 }

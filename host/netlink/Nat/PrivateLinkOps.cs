@@ -119,19 +119,9 @@ internal sealed class PrivateLinkOps(NetlinkConnection connection, HostLinks lin
         return true;
     }
 
-    /// <summary>
-    /// Only a router answers for proxy entries. Making any link a router deletes the advertised default routes of all
-    /// links whose <c>accept_ra</c> is not 2.
-    /// </summary>
-    private void MakeRouter(Sysctls sysctls, LinkName gateway)
-    {
-        var listening = KernelTables
-            .Links(connection.Host)
-            .Select(l => $"ipv6/conf/{l.Link.Name}/accept_ra")
-            .Where(setting => sysctls.Read(setting) == "1")
-            .ToList();
-        listening.ForEach(setting => sysctls.Write(setting, "2"));
-        sysctls.Write($"ipv6/conf/{gateway}/forwarding", "1");
-        listening.ForEach(setting => sysctls.Write(setting, "1"));
-    }
+    /// <summary>Only a router answers for proxy entries.</summary>
+    private void MakeRouter(Sysctls sysctls, LinkName gateway) =>
+        HostRouting.KeepAdvertisedRoutes(sysctls, KernelTables.Links(connection.Host).Select(l => l.Link.Name), () =>
+            sysctls.Write($"ipv6/conf/{gateway}/forwarding", "1")
+        );
 }

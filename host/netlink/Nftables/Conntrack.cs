@@ -174,10 +174,18 @@ internal static class Conntrack
         if (!message.TryReadHeader(out nfgenmsg header, out var attributes))
             return false;
         var original = Find(attributes, CTA_TUPLE_ORIG);
+        var status = BinaryPrimitives.ReverseEndianness(Find(attributes, CTA_STATUS).U32);
         if (
             ReadTuple(original) is not { } first
             || ReadTuple(Find(attributes, CTA_TUPLE_REPLY)) is not { } reply
-            || !matches(first with { ReplySource = reply.Source, ReplyDestination = reply.Destination })
+            || !matches(
+                first with
+                {
+                    ReplySource = reply.Source,
+                    ReplyDestination = reply.Destination,
+                    HasReply = (status & IPS_SEEN_REPLY) != 0,
+                }
+            )
         )
         {
             return false;

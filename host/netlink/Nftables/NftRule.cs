@@ -70,6 +70,21 @@ internal sealed class RuleBuilder
             })
             .Compare(isNegated ? NFT_CMP_NEQ : NFT_CMP_EQ, BitConverter.GetBytes(RTN_LOCAL));
 
+    /// <summary>Matches if the route to the packet's source does not use the link on which it arrived.</summary>
+    public RuleBuilder FailsReversePath() =>
+        Expression("fib", (ref w) =>
+            {
+                w.Number(NFTA_FIB_DREG, NFT_REG_1);
+                w.Number(NFTA_FIB_RESULT, NFT_FIB_RESULT_OIF);
+                w.Number(NFTA_FIB_FLAGS, NFTA_FIB_F_SADDR | NFTA_FIB_F_IIF);
+            })
+            .Compare(NFT_CMP_EQ, new byte[sizeof(int)]);
+
+    public RuleBuilder HasPacketMark(uint bits) =>
+        Add((ref w) => w.LoadMeta(NFT_META_MARK))
+            .Add((ref w) => w.Mask(BitConverter.GetBytes(bits)))
+            .Compare(NFT_CMP_NEQ, new byte[sizeof(uint)]);
+
     public RuleBuilder Dscp(IpFamily family, byte value)
     {
         // The six bits follow the version and, in IPv4, the header length.
@@ -235,6 +250,9 @@ internal sealed class RuleBuilder
             .Add((ref w) => w.Mask(BitConverter.GetBytes(~bits), xor: BitConverter.GetBytes(bits)))
             .StoreMeta(NFT_META_MARK);
 
+    public NftRule ClearPacketMark() =>
+        Add((ref w) => w.LoadValue(NFT_REG_1, new byte[sizeof(uint)])).StoreMeta(NFT_META_MARK);
+
     public NftRule Trace() => Add((ref w) => w.LoadValue(NFT_REG_1, [1])).StoreMeta(NFT_META_NFTRACE);
 
     public NftRule SetOriginalZone(ushort zone) =>
@@ -253,15 +271,17 @@ internal sealed class RuleBuilder
         Add((ref w) => w.LoadValue(NFT_REG_1, ToBytes(target.Address)));
         if (target.Port != 0)
             Add((ref w) => w.LoadValue(NFT_REG_2, [(byte)(target.Port >> 8), (byte)target.Port]));
-        return Expression("nat", (ref w) =>
-            {
-                w.Number(NFTA_NAT_TYPE, NFT_NAT_DNAT);
-                w.Number(NFTA_NAT_FAMILY, (uint)target.Address.Family);
-                w.Number(NFTA_NAT_REG_ADDR_MIN, NFT_REG_1);
-                if (target.Port != 0)
-                    w.Number(NFTA_NAT_REG_PROTO_MIN, NFT_REG_2);
-            })
-            .Finish();
+        return Translate(NFT_NAT_DNAT, target.Address.Family, hasPort: target.Port != 0);
+    }
+
+    public NftRule Snat(Ip source) =>
+        Add((ref w) => w.LoadValue(NFT_REG_1, ToBytes(source))).Translate(NFT_NAT_SNAT, source.Family, hasPort: false);
+
+    /// <summary>Translates the source to itself, so that no later chain translates it.</summary>
+    public NftRule KeepSource(IpFamily family)
+    {
+        LoadAddress(NFT_REG_1, family, isSource: true);
+        return Translate(NFT_NAT_SNAT, family, hasPort: false);
     }
 
     public NftRule Masquerade() => Expression("masq", static (ref _) => { }).Finish();
@@ -295,6 +315,17 @@ internal sealed class RuleBuilder
         writer.Close(verdict);
         writer.Close(data);
     }
+
+    private NftRule Translate(uint type, IpFamily family, bool hasPort) =>
+        Expression("nat", (ref w) =>
+            {
+                w.Number(NFTA_NAT_TYPE, type);
+                w.Number(NFTA_NAT_FAMILY, (uint)family);
+                w.Number(NFTA_NAT_REG_ADDR_MIN, NFT_REG_1);
+                if (hasPort)
+                    w.Number(NFTA_NAT_REG_PROTO_MIN, NFT_REG_2);
+            })
+            .Finish();
 
     private NftRule StoreMeta(uint key) =>
         Expression("meta", (ref w) =>

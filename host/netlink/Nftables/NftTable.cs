@@ -128,6 +128,9 @@ internal enum NftSetKind
     /// <summary>Maps an address to a chain.</summary>
     Dispatch,
 
+    /// <summary>Maps a range of addresses to a chain.</summary>
+    RangeDispatch,
+
     /// <summary>Counters that the kernel adds and expires. Their elements are never compared.</summary>
     Records,
 

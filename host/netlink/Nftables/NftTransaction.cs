@@ -225,6 +225,7 @@ internal sealed class NftTransaction(byte family, string table)
             NftSetKind.Ranges => (NFT_SET_INTERVAL, address, length),
             NftSetKind.Leases => (NFT_SET_TIMEOUT, PortType, (uint)sizeof(ushort)),
             NftSetKind.Dispatch => (NFT_SET_MAP, address, length),
+            NftSetKind.RangeDispatch => (NFT_SET_MAP | NFT_SET_INTERVAL, address, length),
             _ => (
                 set.Kind == NftSetKind.Records ? NFT_SET_TIMEOUT | NFT_SET_EVAL : 0,
                 GetRecordType(set.Fields, address),
@@ -236,7 +237,7 @@ internal sealed class NftTransaction(byte family, string table)
         writer.Number(NFTA_SET_FLAGS, flags);
         writer.Number(NFTA_SET_KEY_TYPE, keyType);
         writer.Number(NFTA_SET_KEY_LEN, keyLength);
-        if (set.Kind == NftSetKind.Dispatch)
+        if (set.Kind is NftSetKind.Dispatch or NftSetKind.RangeDispatch)
             writer.Number(NFTA_SET_DATA_TYPE, NFT_DATA_VERDICT);
         if (set.Kind is NftSetKind.Records or NftSetKind.Leases)
             writer.Struct(NFTA_SET_TIMEOUT, BinaryPrimitives.ReverseEndianness((ulong)set.Timeout.TotalMilliseconds));

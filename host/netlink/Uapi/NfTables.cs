@@ -97,13 +97,16 @@ internal static class NfTables
     public const ushort NFTA_NAT_FAMILY = 2;
     public const ushort NFTA_NAT_REG_ADDR_MIN = 3;
     public const ushort NFTA_NAT_REG_PROTO_MIN = 5;
+    public const uint NFT_NAT_SNAT = 0;
     public const uint NFT_NAT_DNAT = 1;
 
     public const ushort NFTA_FIB_DREG = 1;
     public const ushort NFTA_FIB_RESULT = 2;
     public const ushort NFTA_FIB_FLAGS = 3;
+    public const uint NFT_FIB_RESULT_OIF = 1;
     public const uint NFT_FIB_RESULT_ADDRTYPE = 3;
     public const uint NFTA_FIB_F_SADDR = 1;
     public const uint NFTA_FIB_F_DADDR = 2;
+    public const uint NFTA_FIB_F_IIF = 8;
     public const uint RTN_LOCAL = 2;
 }

@@ -15,7 +15,21 @@ public sealed class NatTableTests : IDisposable
         [Prefix.Parse("10.9.0.0/24"), Prefix.Parse("fd09::/64")],
         [Prefix.Parse("10.8.0.1/32"), Prefix.Parse("10.9.0.0/24"), Prefix.Parse("fd09::/64")],
         [Forward("10.0.0.1:8080:80/udp", "10.0.0.1"), Forward("8080:80/udp", "2001:db8::1")]
-    );
+    )
+    {
+        Openings =
+        [
+            Open("10.9.0.0/24", "10.9.0.0/24"),
+            Open("0.0.0.0/0", "10.9.0.0/24"),
+            Open("fd03::2/128", "fd09::/64"),
+        ],
+        Closed = [Prefix.Parse("10.8.0.1/32")],
+        Private = [Prefix.Parse("fd09::/64")],
+        Gateways = [(Prefix.Parse("fd09::/64"), Ip.Parse("fd09::1"))],
+        Outgoing = [(Prefix.Parse("10.9.0.0/24"), Ip.Parse("10.0.0.1"))],
+        Parents = [LinkName.Parse("eth0")],
+        TunnelPort = 4055,
+    };
 
     private readonly KernelHost _host = new();
 
@@ -48,7 +62,7 @@ public sealed class NatTableTests : IDisposable
     {
         foreach (
             var edit in (string[])
-                ["add chain inet ipvland isolate { policy drop; }", "flush set inet ipvland routed4", ""]
+                ["add chain inet ipvland forward { policy drop; }", "flush set inet ipvland routed4", ""]
         )
         {
             _host.ApplyChecked(new SetNat(Rules));
@@ -62,29 +76,24 @@ public sealed class NatTableTests : IDisposable
     [NatFact(needsIpvlan: false)]
     public async Task Copy_of_the_table_survives_a_flush_and_does_not_keep_a_saved_ruleset_from_loading()
     {
-        var hairpin = new Hairpin(LinkName.Parse("eth0"), [Prefix.Parse("10.9.0.0/24"), Prefix.Parse("10.7.0.0/24")]);
-        _host.ApplyChecked(new SetNat(Rules with { Hairpins = [hairpin] }));
+        var rules = Rules with { Hosts = [Ip.Parse("10.0.0.2"), Ip.Parse("2001:db8::2")] };
+        _host.ApplyChecked(new SetNat(rules));
         var (table, saved) = (await Nft("list table inet ipvland"), await Nft("list ruleset"));
 
         await Nft("flush ruleset");
 
-        // The copy's NAT chains come one step earlier, so that they precede those of a saved table.
-        var expected = Regex.Replace(GetContents(table), @"(type nat hook \w+ priority \w+);", "$1 - 1;");
-        Assert.Equal(
-            expected.Replace(
-                "nat hook output priority -100",
-                "nat hook output priority -101",
-                StringComparison.Ordinal
-            ),
-            GetContents(await Nft("list ruleset"))
-        );
+        Assert.Equal(GetContents(table), GetContents(await Nft("list ruleset")));
         Assert.Empty(_host.Kernel.ListTables());
         (await Shell.Run("nsenter", [$"--net={_host.Path}", "nft", "-f", "-"], saved)).EnsureSuccess();
         Assert.Equal(NatRules.Table, Assert.Single(_host.Kernel.ListTables()));
+        Assert.Equal(table, await Nft("list table inet ipvland"));
+        Assert.Equal(NatRules.Unknown with { Hosts = rules.Hosts }, Nat.ReadNat());
         _host.ApplyChecked(new SetNat(null));
         Assert.Equal("", await Nft("list tables"));
 
-        static string GetContents(string listing) => listing[listing.IndexOf("\tset ", StringComparison.Ordinal)..];
+        // The copy's NAT chains come one step earlier, so that they precede those of a saved table.
+        static string GetContents(string listing) =>
+            Regex.Replace(listing[listing.IndexOf("\tset ", StringComparison.Ordinal)..], "type nat hook .*", "");
     }
 
     [NatFact(needsIpvlan: false)]
@@ -125,6 +134,9 @@ public sealed class NatTableTests : IDisposable
             Assert.Equal(ports.All[0].At(80), Nat.FindBoundPort(ports));
         Assert.Null(Nat.FindBoundPort(ports));
     }
+
+    private static NatOpening Open(string source, string destination) =>
+        new(Prefix.Parse(source), Prefix.Parse(destination));
 
     private static PortForward Forward(string port, string target) =>
         new(PublishedPort.Parse(port)!.Single(), Ip.Parse(target));

@@ -40,7 +40,8 @@ public sealed class NatNodeTests : IAsyncLifetime
         await _node.Create("lan", "10.7.0.0/24", ("parent", "eth0.7"));
         await _node.Create("routed", "10.8.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l3s"));
         var (web, routed) = (Prefix.Parse("10.9.0.0/24"), Prefix.Parse("10.8.0.0/24"));
-        Assert.Equal(new NatRules([web], [routed, web], []), _host.Kernel.Nat);
+        var rules = new NatRules([web], [routed, web], []) { Openings = [new(web, web)] };
+        Assert.Equal(rules with { Parents = [LinkName.Parse("eth0")] }, _host.Kernel.Nat);
 
         foreach (var name in new[] { "lan", "routed", "web" })
             Assert.IsNotType<Refused>(await _node.Ask(new RemoveNetworkCommand(name)));
@@ -48,36 +49,45 @@ public sealed class NatNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Hairpin_follows_the_networks_of_its_parent()
+    public async Task Table_opens_a_network_to_the_prefixes_and_existing_networks_that_it_lists()
     {
-        (string, string)[] options = [.. NatOptions, ("ipvlan_mode", "l3"), ("ipvlan_flag", "vepa")];
-        await _node.Create("web", "10.9.0.0/24", options);
-        await _node.Create("db", "10.8.0.0/24", options);
-        Assert.Equal("10.8.0.0/24 10.9.0.0/24", string.Join(' ', _host.Kernel.Observe([]).Hairpins.Single().Subnets));
+        await _node.Create("web", "10.9.0.0/24", [.. NatOptions, ("nat_allow", "192.0.2.7,fd00::7,proxy,routed")]);
+        Assert.Equal(["10.9.0.0/24 > 10.9.0.0/24", "192.0.2.7/32 > 10.9.0.0/24"], GetOpenings());
+
+        await _node.Create("proxy", "10.7.0.0/24", NatOptions);
+        await _node.Create("routed", "10.8.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l3s"));
+
+        Assert.Equal(
+            [
+                "10.7.0.0/24 > 10.7.0.0/24",
+                "10.9.0.0/24 > 10.8.0.0/24",
+                "10.7.0.0/24 > 10.9.0.0/24",
+                "10.8.0.0/24 > 10.9.0.0/24",
+                "10.9.0.0/24 > 10.9.0.0/24",
+                "192.0.2.7/32 > 10.9.0.0/24",
+            ],
+            GetOpenings()
+        );
+        Assert.Equal(Prefix.Parse("192.0.2.7/32"), Assert.Single(_host.Kernel.Nat!.GetClients()).Source);
         Assert.Equal(0, (await _node.Reconcile()).Writes);
 
-        foreach (var name in new[] { "db", "web" })
-            Assert.IsNotType<Refused>(await _node.Ask(new RemoveNetworkCommand(name)));
-        const string Removal = "tc filter del dev eth0 ingress (pref 209 to 212)";
-        await Eventually.True(() => _host.Kernel.Log.Contains(Removal), "the filters are removed");
+        IEnumerable<string> GetOpenings() => _host.Kernel.Nat!.Openings.Select(o => $"{o.Source} > {o.Destination}");
     }
 
     [Fact]
-    public async Task Protection_is_installed_once()
+    public async Task Join_and_leave_without_ports_do_not_write_the_table()
     {
-        await _node.Create(
-            "web",
-            "10.9.0.0/24",
-            ("parent", "eth0"),
-            ("nat", "only"),
-            ("nat_allow", "192.0.2.7,fd00::7")
-        );
-        var subnet = Prefix.Parse("10.9.0.0/24");
-        Assert.Equal(
-            [new(subnet), new(Prefix.Parse("192.0.2.7/32"), subnet)],
-            _host.Kernel.Observe([]).Hairpins.Single().Admitted.OrderBy(a => a.Source.First)
-        );
-        Assert.Equal(0, (await _node.Reconcile()).Writes);
+        await _node.Create("web", "10.9.0.0/24", NatOptions);
+        var before = CountWrites();
+
+        await _node.AssertSuccess<EndpointReply>(Join("a"));
+        await _node.Reconcile();
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("a"));
+        await _node.Reconcile();
+
+        Assert.Equal(before, CountWrites());
+
+        int CountWrites() => _host.Kernel.Log.Count(line => line.StartsWith("nft ", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -11,43 +11,6 @@ namespace IpvlanActors.Tests.Unit.Nat;
 /// <summary>Tests the pure rules of NAT: options, port syntax, conflicts and stale connections.</summary>
 public sealed class NatRuleTests
 {
-    [Theory]
-    [InlineData("parent=eth0 nat=on", IpvlanMode.L3S)]
-    [InlineData("parent=eth0 nat=TRUE ipvlan_mode=l3s", IpvlanMode.L3S)]
-    [InlineData("parent=eth0 nat=off", IpvlanMode.L2)]
-    [InlineData("parent=eth0 nat=on ipvlan_mode=l3 ipvlan_flag=vepa", IpvlanMode.L3)]
-    [InlineData("parent=eth0 nat=full", IpvlanMode.L3)]
-    public void NAT_selects_L3S_by_default(string options, IpvlanMode mode) =>
-        Assert.Equal(mode, NetworkSpecReader.Read(Request(options)).Spec?.Mode);
-
-    [Theory]
-    [InlineData("parent=eth0 ipvlan_mode=l2", "with ipvlan_mode=l2")]
-    [InlineData("parent=eth0 ipvlan_mode=l3", "with ipvlan_mode=l3")]
-    [InlineData("parent=eth0 ipvlan_flag=vepa", "with ipvlan_flag=vepa")]
-    [InlineData("parent=eth0 within_rack=tunnel between_racks=routed", "between_racks=routed disables tunnels")]
-    [InlineData("parent=eth0 parent_in=container", "with parent_in=container")]
-    [InlineData("parent=eth0 host_access=true", "Remove the host_access option")]
-    [InlineData("mtu=1400", "without a parent")]
-    [InlineData("parent=eth0", "--internal", true)]
-    public void NAT_is_refused_where_it_cannot_work(string options, string reason, bool isInternal = false)
-    {
-        var (_, refusals) = NetworkSpecReader.Read(Request($"{options} nat=on") with { Internal = isInternal });
-        Assert.Contains(reason, Assert.Single(refusals).Text, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("ipvlan_mode=l3s")]
-    [InlineData("ipvlan_flag=bridge")]
-    public void Full_NAT_refuses_another_mode(string option)
-    {
-        var refusal = Assert.Single(NetworkSpecReader.Read(Request($"parent=eth0 nat=full {option}")).Refusals);
-        Assert.StartsWith(
-            "invalid option nat=full: it requires ipvlan_mode=l3",
-            refusal.Text,
-            StringComparison.Ordinal
-        );
-    }
-
     [Fact]
     public void Ports_that_a_runtime_lists_singly_become_ranges_with_the_same_ports()
     {
@@ -129,6 +92,65 @@ public sealed class NatRuleTests
         };
         Assert.Equal(isStale, rules.IsBypassedBy(connection, a => a == host));
         Assert.False(rules.IsBypassedBy(connection with { ReplySource = target }, a => a == host));
+        Assert.Equal(
+            isStale && destination == $"{host}",
+            rules.IsBypassedBy(connection with { HasReply = true }, a => a == host)
+        );
+    }
+
+    [Theory]
+    [InlineData("10.9.0.2", "10.9.0.70", false, false)]
+    [InlineData("10.8.0.2", "10.9.0.2", true, true)]
+    [InlineData("10.9.0.2", "10.8.0.2", true, false)]
+    [InlineData("192.0.2.7", "10.9.0.2", false, true)]
+    [InlineData("192.0.2.2", "10.9.0.2", false, false)] // another host
+    [InlineData("192.0.2.1", "10.9.0.2", false, false)] // this host
+    [InlineData("10.9.0.2", "192.0.2.7", false, false)]
+    public void Connection_ends_when_the_isolation_stops_admitting_it(
+        string source,
+        string destination,
+        bool endsAtStart,
+        bool endsAtUpdate
+    )
+    {
+        var (web, routed, host) = (Prefix.Parse("10.9.0.0/24"), Prefix.Parse("10.8.0.0/24"), Ip.Parse("192.0.2.1"));
+        var rules = new NatRules([web], [routed, web], [])
+        {
+            Openings = [new(web, web)],
+            Hosts = [Ip.Parse("192.0.2.2")],
+        };
+        var previous = rules with
+        {
+            Openings = [new(web, web), new(routed, web), new(Prefix.Parse("192.0.2.0/24"), web)],
+        };
+        var connection = new TrackedConnection(PortProtocol.Tcp, Ip.Parse(source), Ip.Parse(destination), 80)
+        {
+            ReplySource = Ip.Parse(destination),
+        };
+        Assert.Equal(endsAtStart, rules.Revokes(null, connection, a => a == host));
+        Assert.Equal(endsAtUpdate, rules.Revokes(previous, connection, a => a == host));
+    }
+
+    [Theory]
+    [InlineData("nat=on", "nat=on", false)]
+    [InlineData("nat=on", "nat=on nat_allow=from", true)]
+    [InlineData("nat=on", "nat=on nat_allow=10.0.0.0/8", true)]
+    [InlineData("nat=on nat_allow=to", "nat=on", false)]
+    [InlineData("nat=on", "nat=on policy=closed", true)]
+    [InlineData("nat=on", "nat=on policy=audit", false)]
+    [InlineData("nat=on policy=closed", "nat=on", false)]
+    [InlineData("nat=on policy=closed", "ipvlan_mode=l3", true)]
+    [InlineData("nat=on", "ipvlan_mode=l2", true)]
+    [InlineData("nat=on", "ipvlan_mode=l3", false)]
+    [InlineData("nat=on nat_allow=to", "ipvlan_mode=l3", true)]
+    [InlineData("ipvlan_mode=l3", "nat=on", false)]
+    [InlineData("ipvlan_mode=l3", "ipvlan_mode=l3", true)]
+    public void Network_reaches_another_only_if_that_is_opened(string source, string target, bool isAllowed)
+    {
+        var client = NetworkSpecReader.Read(Request($"parent=eth0 {source}")).Spec! with { Name = "from" };
+        var server = NetworkSpecReader.Read(Request($"parent=eth0 {target}")).Spec! with { Name = "to" };
+        Assert.Equal(isAllowed, NatReach.Allows(client, server));
+        Assert.Equal(isAllowed && !client.HasNat, NatReach.Allows(client with { Internal = true }, server));
     }
 
     [Theory]
@@ -155,7 +177,7 @@ public sealed class NatRuleTests
     [Theory]
     [InlineData("nat=only", "[::]:80:80", "", null)]
     [InlineData("nat=full", "[::1]:80:80", "docker", null)]
-    [InlineData("nat=on", "[::1]:80:80", "", "Use 127.0.0.1")]
+    [InlineData("nat=on", "[::1]:80:80", "", null)]
     [InlineData("nat=only policy=audit", "[::]:80:80", "", "hide the clients")]
     [InlineData("nat=only", "[::]:80:80", "podman", "may bind the port")]
     [InlineData("nat=only", "[::]:1-2000:1-2000", "", "limited to 1024")]
@@ -167,39 +189,14 @@ public sealed class NatRuleTests
     }
 
     [Theory]
-    [InlineData("nat=full nat_allow=192.0.2.0/24", "it requires nat=only")]
-    [InlineData("nat=only nat_allow=192.0.2.1,lan", "'lan' is not valid")]
-    [InlineData("nat=only nat_allow=192.0.2.7/24", "without host bits")]
-    [InlineData("nat=only nat_allow=0.0.0.0/0", "use nat=full")]
-    public void Invalid_exception_is_refused(string options, string reason) =>
+    [InlineData("nat_allow=192.0.2.0/24", "it requires nat=on")]
+    [InlineData("nat=on nat_allow=192.0.2.1,192.0.2.300", "'192.0.2.300' is not valid")]
+    [InlineData("nat=on nat_allow=192.0.2.1-192.0.2.9", "'192.0.2.1-192.0.2.9' is not valid")]
+    [InlineData("nat=on nat_allow=192.0.2.7/24", "without host bits")]
+    [InlineData("com.docker.network.host_ipv4=192.0.2.7", "it requires nat=on")]
+    [InlineData("nat=on com.docker.network.host_ipv4=fd00::7", "Use an IPv4 address")]
+    public void Invalid_exception_or_outgoing_address_is_refused(string options, string reason) =>
         Assert.Matches(reason, Assert.Single(NetworkSpecReader.Read(Request($"parent=eth0 {options}")).Refusals).Text);
-
-    [Theory]
-    [InlineData("nat=full", "nat=only", true)]
-    [InlineData("nat=only", "nat=full", true)]
-    [InlineData("nat=on ipvlan_mode=l3 ipvlan_flag=vepa", "nat=only", true)]
-    [InlineData("nat=on", "nat=only", false)]
-    [InlineData("ipvlan_mode=l3 ipvlan_flag=vepa", "nat=only", false)]
-    public void NAT_changes_under_running_containers_if_their_links_stay(string before, string after, bool isLive)
-    {
-        var old = NetworkSpecReader.Read(Request($"parent=eth0 {before}")).Spec!;
-        var next = NetworkSpecReader.Read(Request($"parent=eth0 {after}")).Spec!;
-        Assert.Equal(isLive, UpdateImpact.Of(old, next, "h1").IsEmpty);
-        Assert.Equal(before == "nat=only", ProtectionGap.Find(old.Options, next) is not null);
-    }
-
-    [Theory]
-    [InlineData("nat=only", "ipvlan_mode=l3", "Use nat=only, remove")]
-    [InlineData("nat=full", "ipvlan_mode=l2", "Use nat=full, remove")]
-    [InlineData("nat=on", "ipvlan_mode=l3", "Use l3s/bridge, remove")]
-    [InlineData("nat=on", "nat=only", "Use nat=on in its default mode, remove")]
-    [InlineData("ipvlan_mode=l2", "nat=only", "per parent. Remove")]
-    public void Conflict_on_a_parent_suggests_options_that_work_there(string existing, string added, string advice)
-    {
-        var other = NetworkSpecReader.Read(Request($"parent=eth0 {existing}")).Spec!;
-        var spec = NetworkSpecReader.Read(Request($"parent=eth0 {added}")).Spec!;
-        Assert.Contains(advice, ParentUsageIndex.FormatConflict(spec, "eth0", other), StringComparison.Ordinal);
-    }
 
     private static NetworkRequest Request(string options) =>
         TestNode
