@@ -19,6 +19,7 @@ podNetwork:
   options:
     parent: auto
     nat: "on"
+    # vepa sends the traffic between the pods of a node through kube-proxy. Nodes of version 1.2 also need the mode.
     ipvlan_mode: l3
     ipvlan_flag: vepa
     # Add "within_rack: tunnel" if the network between the nodes checks source addresses, as clouds do.

@@ -19,7 +19,7 @@ public sealed class ComposeDifferentialTests()
     )
 {
     private const string Network = """
-        , driver: ipvland, ipam: {driver: ipvland}, driver_opts: {parent: auto, nat: full, dns: "on"}
+        , driver: ipvland, ipam: {driver: ipvland}, driver_opts: {nat: "on"}
         """;
 
     /// <summary>Prints each name with the page of each of its addresses.</summary>

@@ -76,7 +76,7 @@ public sealed partial class ComposeTests() : DockerClusterTestBase(autoCreate: t
         );
         var hasNat = NatFactAttribute.SkipReason is null;
         if (!hasNat)
-            Replace("nat: only", "ipvlan_mode: l3");
+            Replace("nat: \"on\"", "parent: auto, ipvlan_mode: l3");
         foreach (var (host, service) in new[] { (H1, "web"), (H2, "db") })
         {
             await host.Namespace.Ip("route add default via 10.0.0.254");

@@ -22,7 +22,7 @@ public sealed record Mode(
 );
 
 /// <summary>Two racks with every kind of network. Hosts forward, and no router connects the VLANs.</summary>
-public class IsolationFixture()
+public sealed class IsolationFixture()
     : LabCluster(
         new(3)
         {
@@ -61,9 +61,6 @@ public class IsolationFixture()
     /// <summary>A namespace behind <see cref="BridgeLink"/> of h1, like a container on Docker's bridge.</summary>
     public Target Bridge { get; private set; } = null!;
 
-    /// <summary>The value of the option <c>nat</c>.</summary>
-    public virtual string Nat => "on";
-
     /// <summary>Returns the addresses of host 1, 2 or 3 on a VLAN.</summary>
     public Target GetHost(int host, int vlan) => new(Hosts[host - 1].Namespace, GetAddresses(host, vlan));
 
@@ -78,11 +75,11 @@ public class IsolationFixture()
         Modes["l2"] = await CreateMode(L2Vlan, "l2");
         Modes["l3"] = await CreateMode(20, "l3");
         Modes["l3s"] = await CreateMode(30, "l3s");
-        Modes["NAT"] = await CreateMode(0, Nat == "on" ? "l3s" : "l3", $"-o nat={Nat} ");
+        Modes["NAT"] = await CreateMode(0, "l3s", "-o nat=on ");
         Modes["Isolated"] = await CreateMode(null, "l3");
         await H1.CreateNetwork("--subnet=10.1.40.0/24 --subnet=fd01:40::/64 -o parent=eth0.40 other");
         OtherL2 = await Run(H1, "other");
-        await H1.CreateNetwork($"--subnet=10.80.0.0/16 --subnet=fd80::/48 -o parent=eth0 -o nat={Nat} other-nat");
+        await H1.CreateNetwork("--subnet=10.80.0.0/16 --subnet=fd80::/48 -o parent=eth0 -o nat=on other-nat");
         OtherNat = await Run(H1, "other-nat");
         Bridge = await AddBridgeContainer();
     }
@@ -169,17 +166,11 @@ public class IsolationFixture()
                 ? $"--subnet=10.1.{vlan}.0/24 --subnet=fd01:{vlan}::/64"
                 : $"--subnet=10.6{number}.0.0/16 --subnet=fd6{number}::/48";
         await H1.CreateNetwork($"{subnets} {common} {options}{main}");
-
-        // With nat=only, every network on the parent needs NAT, which excludes host_access.
-        var hasHostAccess = vlan != 0 || Nat == "on";
-        var access = hasHostAccess ? "-o host_access=true " : options;
         var id = await H1.CreateNetwork(
-            $"--subnet=10.7{number}.0.0/16 --subnet=fd7{number}::/48 {common} {access}{second}"
+            $"--subnet=10.7{number}.0.0/16 --subnet=fd7{number}::/48 {common} -o host_access=true {second}"
         );
         var (source, sibling, neighbour) = (await Run(H1, main), await Run(H1, main), await Run(H1, second));
         Target[] remote = vlan == L2Vlan ? [await Run(H2, main)] : [await Run(H2, main), await Run(H3, main)];
-        if (!hasHostAccess)
-            return new(vlan, source, sibling, remote, neighbour, GetHost(1, 0));
         Target endpoint = null!;
         await Eventually.Holds(
             async () =>

@@ -10,7 +10,6 @@ namespace IpvlanActors.Tests.Lab.Isolation;
 public sealed partial class IsolationTests
 {
     private const int FirstPort = 30000;
-    private const string Never = "; never with nat=only";
 
     [NatFact]
     [Trait("run", "full")]
@@ -21,21 +20,20 @@ public sealed partial class IsolationTests
         var paths = (
             from row in table.Skip(1)
             from cell in table[0].Zip(row).Skip(1)
-            from path in GetPaths(row[0], cell.First, cell.Second.Replace(Never, "", StringComparison.Ordinal))
-            select path with
-            {
-                IsNever = cell.Second.EndsWith(Never, StringComparison.Ordinal) && lab.Nat == "only",
-            }
+            from path in GetPaths(row[0], cell.First, cell.Second)
+            select path
         )
             .Select((path, index) => path with { Port = FirstPort + index })
             .ToList();
-        var never = paths.Where(p => p.IsNever).Select(p => p.CreateProbe(Reach.None)).ToList();
-        paths.RemoveAll(p => p.IsNever);
         var file = Path.GetTempFileName();
         try
         {
             (await lab.H1.Namespace.Run("nft", FormatTranslations(paths))).EnsureSuccess();
-            await AssertAll([.. paths.Select(p => p.CreateProbe(Reach.Full)), .. never]);
+
+            // An open NAT network is isolated from bridges.
+            await AssertAll(
+                paths.Select(p => p.CreateProbe(p.From == lab.Bridge && p.To == Nat.Source ? Reach.None : Reach.Full))
+            );
 
             await SetPolicy("closed");
             await AssertAll([
@@ -158,8 +156,6 @@ public sealed partial class IsolationTests
     /// <param name="Through">The addresses at which h1 translates the port, or null for a direct connection.</param>
     private sealed record ClosedPath(string Name, Target From, Target To, Target? Through, bool IsIpv6, bool NeedsRule)
     {
-        public bool IsNever { get; init; }
-
         public int Port { get; init; }
 
         public string Source => GetAddress(From);

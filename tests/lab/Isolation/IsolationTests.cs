@@ -203,9 +203,10 @@ public sealed partial class IsolationTests(IsolationFixture lab) : IClassFixture
         {
             ("Its network, on its host", _) => [mode.Sibling],
             ("Its network, on another host", _) => mode.Remote,
-            ("Another network on its parent", var vlan) => vlan is null ? [] : [mode.Neighbour],
-            ("An L3, L3S or NAT network on another parent", _) =>
+            ("Another network on its parent, without NAT", var vlan) => vlan is null ? [] : [mode.Neighbour],
+            ("An L3 or L3S network on another parent, or another NAT network", _) =>
             [
+                lab.OtherNat,
                 .. routed.SelectMany(m => m.Remote.Append(m.Sibling)),
             ],
             ("An L2 network on another parent, on its host", _) => [mode == l2 ? lab.OtherL2 : l2.Sibling],

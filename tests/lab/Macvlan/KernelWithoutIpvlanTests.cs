@@ -19,8 +19,11 @@ public sealed class KernelWithoutIpvlanTests
         await using var underlay = await Underlay.Create(("host", ["192.168.1.250/24"]));
         await using var host = LabHost.On(underlay.Hosts[0], new("h1"));
         await host.Daemon.Start();
-        await host.WaitForProblem("only to networks with '-o link=macvlan'");
+        Assert.Contains((await host.Ctl.Doctor()).Findings, f => f is { Check: "kernel", Level: "ok" });
+        await host.Ctl.RunChecked("network create --subnet 10.1.0.0/24 -o parent=eth0 lan");
+        await host.WaitForProblem("only to networks with '-o nat=on' or '-o link=macvlan'");
         Assert.Contains((await host.Ctl.Doctor()).Findings, f => f is { Check: "kernel", Level: "error" });
+        await host.RemoveNetwork("lan");
 
         await host.CreateNetwork(example);
 

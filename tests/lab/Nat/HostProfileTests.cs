@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
+using IpvlanActors.Tests.Lab.Docker;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 using static IpvlanActors.Tests.Lab.Nat.AddressEcho;
@@ -43,7 +44,7 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
         await Start(profile);
         foreach (var host in Hosts)
             await Administer(host, $"true; {script}");
-        var created = await H1.Ctl.Run("network create --subnet 10.7.0.0/24 -o parent=auto -o nat=only other");
+        var created = await H1.Ctl.Run("network create --subnet 10.7.0.0/24 -o nat=on other");
         Assert.Matches($"firewall .{chain}. drops .* run '", created.Err.ReplaceLineEndings(" "));
         await H1.RemoveNetwork("other");
 
@@ -97,9 +98,7 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
     /// <returns>The namespaces of web, which runs on h2, and of db on h1.</returns>
     private async Task<(string Web, string Db)> Up()
     {
-        var readme = ComposeFile().Match(await File.ReadAllTextAsync("README.md")).Groups[1].Value;
-        var file = Image()
-            .Replace(readme, "$1: {container_name: $1, image: alpine, command: sleep 1d, stop_signal: KILL");
+        var file = ReadmeTests.GetComposeFile(await File.ReadAllTextAsync("README.md"));
         var db = await Run(H1, "db");
         return (await Run(H2, "web"), db);
 
@@ -139,12 +138,6 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
         var settings = (await host.Docker!.Get($"/containers/{service}/json"))!["NetworkSettings"]!;
         return $"{settings["Networks"]!["shop"]!["IPAddress"]}";
     }
-
-    [GeneratedRegex("^```yaml\n(services:\n.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex ComposeFile();
-
-    [GeneratedRegex(@"(\w+): \{image: \w+")]
-    private static partial Regex Image();
 
     [GeneratedRegex("run '([^']+)'")]
     private static partial Regex Command();

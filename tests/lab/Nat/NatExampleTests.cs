@@ -4,7 +4,7 @@ using static IpvlanActors.Tests.Lab.Nat.AddressEcho;
 
 namespace IpvlanActors.Tests.Lab.Nat;
 
-/// <summary>Has a host of its own, because the example's mode cannot share a parent with <c>nat=on</c>.</summary>
+/// <summary>Types the first example of the manual's NAT page.</summary>
 public sealed class NatExampleTests(NatHostFixture fixture) : IClassFixture<NatHostFixture>
 {
     [NatFact]
@@ -16,7 +16,7 @@ public sealed class NatExampleTests(NatHostFixture fixture) : IClassFixture<NatH
         {
             await AssertSeenAs("192.168.1.250", Web, "192.168.1.1:80");
             await AssertSeenAs("192.168.1.1", fixture.Router.Path, "192.168.1.250:8080");
-            await AssertSeenAs("192.168.1.250", fixture.Router.Path, "[fd01::250]:8080");
+            await AssertSeenAs("10.9.0.1", fixture.Router.Path, "[fd01::250]:8080");
         }
 
         await fixture.Host.Ctl.RunChecked("endpoint rm web");

@@ -8,39 +8,32 @@ namespace IpvlanActors.Tests.Lab.Nat;
 /// <summary>Publishes ports with real Podman, through netavark and through its CNI backend.</summary>
 public sealed class NatPodmanTests(NatHostFixture fixture) : IClassFixture<NatHostFixture>
 {
+    private const string Mac = "02:00:5e:00:53:07";
+
     [NatNetavarkFact]
     public async Task Podman_publishes_ports_until_the_container_is_removed()
     {
         await using var podman = new NetavarkPodman(fixture.Host);
         await podman.Install();
+        await podman.RunChecked("network create -d ipvland --subnet 10.5.0.0/24 --subnet fd05::/64 -o nat=on shop");
+        await podman.RunChecked("network create -d ipvland --subnet 10.3.0.0/24 --internal -o nat=on back");
         await podman.RunChecked(
-            "network create -d ipvland --subnet 10.5.0.0/24 --subnet fd05::/64 -o parent=eth0 -o nat=on shop"
+            $"run -d --name shop --network back --network shop:mac={Mac} -p 8084:80 -p 8084:80/udp alpine sleep 1000"
         );
-        await podman.RunChecked("run -d --name shop --network shop -p 8084:80 -p 8084:80/udp alpine sleep 1000");
+        Assert.Contains(Mac, await podman.RunChecked("exec shop ip link"), StringComparison.Ordinal);
         var container = $"/proc/{await podman.GetPid("shop")}/ns/net";
         await AssertSeenAs("192.168.1.250", container, "192.168.1.1:80");
         using (new AddressEcho(container))
         {
             await AssertSeenAs("192.168.1.1", fixture.Router.Path, "192.168.1.250:8084");
             await AssertSeenAs("fd01::1", fixture.Router.Path, "[fd01::250]:8084");
-            await AssertSeenAs("192.168.1.250", fixture.Host.Namespace.Path, "127.0.0.1:8084");
+            await AssertSeenAs("10.5.0.1", fixture.Host.Namespace.Path, "127.0.0.1:8084");
         }
 
         await podman.RunChecked("rm -f -t 0 shop");
         await AssertClosed("192.168.1.250:8084");
-        await fixture.Host.Ctl.RunChecked("network rm shop");
-
-        // Without Docker, nothing else turns forwarding on.
-        await fixture.Host.Namespace.SetSysctl("ipv4/conf/eth0/forwarding", "0");
-        await podman.RunChecked("network create -d ipvland --subnet 10.3.0.0/24 -o parent=eth0 -o nat=full home");
-        await podman.RunChecked("run -d --name home --network home -p 8084:80 -p 8084:80/udp alpine sleep 1000");
-        container = $"/proc/{await podman.GetPid("home")}/ns/net";
-        await AssertSeenAs("192.168.1.250", container, "192.168.1.1:80");
-        using (new AddressEcho(container))
-            await AssertSeenAs("192.168.1.1", fixture.Router.Path, "192.168.1.250:8084");
+        await fixture.Host.Ctl.RunChecked("network rm shop back");
         Assert.Equal("0", await fixture.Host.Namespace.Sysctl("ipv4/ip_forward"));
-        await podman.RunChecked("rm -f -t 0 home");
-        await fixture.Host.Ctl.RunChecked("network rm home");
     }
 
     [NatCniFact]
