@@ -45,6 +45,7 @@ public sealed record DesiredNat(NatRules? Rules) : IDesiredFeature
             TunnelPort = fabric?.LocalVtep?.Port,
             ServiceAddresses = [.. DesiredServices.GetHolders(view).Where(h => h.Spec.HasNat).Select(h => h.Address)],
             Relays = [.. publishers.SelectMany(e => RelayedPorts.List(e, view.Networks[e.Network].Spec!))],
+            Reserved = [.. publishers.SelectMany(ReservedPorts.List).Distinct().OrderBy(p => p.Following)],
         };
     }
 

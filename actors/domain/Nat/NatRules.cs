@@ -49,6 +49,9 @@ public sealed record NatRules(ValueList<Prefix> Sources, ValueList<Prefix> Route
     /// <summary>The ports that the daemon relays, because the kernel cannot translate their IPv6 clients.</summary>
     public ValueList<PortForward> Relays { get; init; }
 
+    /// <summary>The ports that the daemon binds, with the ranges last. See <see cref="ReservedPorts"/>.</summary>
+    public ValueList<PublishedPort> Reserved { get; init; }
+
     /// <summary>The service addresses on the host's links. Only published ports are open there.</summary>
     public ValueList<Ip> ServiceAddresses { get; init; }
 

@@ -46,6 +46,9 @@ public static class PortRules
         }
     }
 
+    /// <summary>Returns whether a runtime may bind its containers' host ports itself, as Podman and CRI-O do.</summary>
+    public static bool MayBindPorts(string runtime) => runtime is not ("" or EndpointNames.Docker);
+
     /// <summary>Returns why the network cannot publish the ports, or null if it can.</summary>
     public static Refusal? CheckNetwork(PortList? ports, NetworkSpec? network, string runtime = "")
     {
@@ -103,6 +106,13 @@ public static class PortRules
                     + $"{overlap.Taken}. Use another host port, or remove that endpoint."
             )
         ).FirstOrDefault();
+
+    /// <summary>Returns the ports that overlap none of the joined endpoints' ports.</summary>
+    public static PortList ExceptPublished(PortList ports, IEnumerable<EndpointState> endpoints)
+    {
+        var overlaps = FindOverlaps(ports, endpoints.Where(e => e.IsJoined), e => e.Spec.Published);
+        return new([.. ports.All.Except(overlaps.Select(o => o.Port))]);
+    }
 
     /// <summary>Pairs each port with the owners' ports that overlap it.</summary>
     internal static IEnumerable<(PublishedPort Port, PublishedPort Taken, T Owner)> FindOverlaps<T>(

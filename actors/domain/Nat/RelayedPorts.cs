@@ -23,7 +23,7 @@ public static class RelayedPorts
     /// <summary>Returns why the daemon cannot relay a port, or null.</summary>
     public static string? FindObstacle(PublishedPort port, NetworkSpec network, string runtime) =>
         PolicyOption.GetValue(network) != PolicyOption.Open ? "it would hide the clients from network policy"
-        : runtime is not ("" or EndpointNames.Docker) ? "the container runtime may bind the port itself"
+        : PortRules.MayBindPorts(runtime) ? "the container runtime may bind the port itself"
         : port.Following > 0 ? $"it is limited to {PortList.MaxEntries} ports"
         : null;
 }

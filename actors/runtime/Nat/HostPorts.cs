@@ -24,11 +24,16 @@ internal sealed class HostPorts(NodeContext node, NetlinkWorkerPool kernel)
 
         if (claim is not { Ports: { } ports, Sandbox: not null })
             return claim;
-        if (claim.FindPortConflict(claims, node.View.Current.Endpoints.Values) is { } conflict)
+        var endpoints = node.View.Current.Endpoints.Values;
+        if (claim.FindPortConflict(claims, endpoints) is { } conflict)
             return conflict;
         if (PortRules.FindOwnPort(ports, node.ListOwnPorts()) is { } own)
             return own;
-        return !claim.IgnoresSockets && await FindBoundPort(ports) is { } bound ? InUse(bound) : claim;
+
+        // The daemon itself has bound the ports that this container publishes in another network or an earlier join.
+        return !claim.IgnoresSockets && await FindBoundPort(PortRules.ExceptPublished(ports, endpoints)) is { } bound
+            ? InUse(bound)
+            : claim;
     }
 
     /// <summary>Replaces each <see cref="HostPortChoice"/> with a free host port.</summary>

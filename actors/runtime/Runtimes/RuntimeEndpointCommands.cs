@@ -168,7 +168,8 @@ public sealed record PublishPortsCommand(EndpointId Endpoint, ImmutableArray<str
 
 /// <summary>
 /// Closes the ports of a handed-over endpoint that is no longer its container's gateway, because replies would leave
-/// through another network. Idempotent.
+/// through another network. Docker also passes the ports to the container's other endpoints when it creates them, so
+/// theirs are closed too. They would otherwise keep the ports from the next gateway. Idempotent.
 /// </summary>
 public sealed record ClosePortsCommand(EndpointId Endpoint) : AdminCommand<Done>(CommandQueue.Removals)
 {
@@ -183,8 +184,21 @@ public sealed record ClosePortsCommand(EndpointId Endpoint) : AdminCommand<Done>
             return Done.Instance;
         }
 
-        var request = new HandOver(found.Network, Endpoint, found.Sandbox!) { Published = PortList.None };
-        return (await context.AskNetwork(request)).Map(_ => Done.Instance);
+        var publishers = context.Models.View.Current.Endpoints.Values.Where(e =>
+            e is { IsJoined: true, IsHandedOver: true, Spec.Published: not null }
+            && e.Sandbox!.Path == found.Sandbox!.Path
+        );
+        foreach (var endpoint in publishers)
+        {
+            var request = new HandOver(endpoint.Network, endpoint.Endpoint, endpoint.Sandbox!)
+            {
+                Published = PortList.None,
+            };
+            if ((await context.AskNetwork(request)).Refused is { } refusal)
+                return refusal;
+        }
+
+        return Done.Instance;
     }
 }
 

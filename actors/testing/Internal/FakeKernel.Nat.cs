@@ -32,7 +32,7 @@ public sealed partial class FakeKernel
 
     public PublishedPort? FindBoundPort(PortList ports) =>
         ports
-            .All.SelectMany(p => BoundPorts.Order().Where(p.Contains).Select(p.At))
+            .All.SelectMany(p => BoundPorts.Concat(GetReserved(p)).Order().Where(p.Contains).Select(p.At))
             .Cast<PublishedPort?>()
             .FirstOrDefault();
 
@@ -42,6 +42,9 @@ public sealed partial class FakeKernel
         _nat = null;
         _natWatcher?.Invoke();
     }
+
+    private IEnumerable<ushort> GetReserved(PublishedPort port) =>
+        (_nat?.Reserved ?? []).Where(port.Overlaps).Select(p => p.HostPort);
 
     private KernelFault? Set(SetNat op)
     {

@@ -125,9 +125,11 @@ internal static class FirewallAdvice
                 + $"{nftMatch} accept";
         }
 
-        // Accepting in DOCKER-USER would skip the rules with which Docker protects its bridges.
+        // Accepting in DOCKER-USER would skip the rules with which Docker protects its bridges. Without the comment,
+        // the daemon would take a rule in FORWARD for its own and remove it.
         return $"{chain.Family}tables -t {chain.Table} -{(index is null ? 'A' : 'I')} {chain.Name} "
-            + $"{(index > 0 ? $"{index + 1} " : "")}{iptablesMatch} -j "
+            + $"{(index > 0 ? $"{index + 1} " : "")}{iptablesMatch} "
+            + (chain.Name == "FORWARD" ? "-m comment --comment containers -j " : "-j ")
             + (chain.Name == DockerUserChain ? "RETURN" : "ACCEPT");
     }
 }

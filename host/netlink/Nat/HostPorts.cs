@@ -8,8 +8,7 @@ namespace IpvlanActors.Netlink.Nat;
 /// <summary>Detects sockets in the calling thread's namespace whose traffic a published port would divert.</summary>
 internal static class HostPorts
 {
-    /// <param name="isRelayed">Tests whether this process has an IPv6 socket for the port.</param>
-    public static PublishedPort? FindBound(PortList ports, Func<PublishedPort, bool> isRelayed)
+    public static PublishedPort? FindBound(PortList ports)
     {
         // Of a range, only the ports that have a listener are tested.
         var merged = PublishedPort.Merge(ports.All);
@@ -22,10 +21,7 @@ internal static class HostPorts
                         .Where(l => l.Protocol == p.Protocol && p.Contains(l.Local.Port))
                         .Select(l => p.At(l.Local.Port))
             )
-            .Where(p =>
-                GetAddresses(p)
-                    .Any(a => IsBound(p, a) && !(a.AddressFamily == AddressFamily.InterNetworkV6 && isRelayed(p)))
-            )
+            .Where(p => GetAddresses(p).Any(a => IsBound(p, a)))
             .Cast<PublishedPort?>()
             .FirstOrDefault();
     }

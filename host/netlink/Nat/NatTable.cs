@@ -9,14 +9,13 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
     private readonly GuardTable _guard = new(connection, NatRules.Table);
     private readonly HostForwarding _forwarding = new(connection);
     private readonly HostRouting _routing = new(connection);
-    private readonly PortRelays _relays = new(connection);
+    private readonly PortSockets _sockets = new(connection);
     private (NatRules Rules, NftTable Table, long Handle, TransitLinks Links)? _written;
 
     /// <summary>The last rules that were in force, even if another program has changed the table since.</summary>
     private NatRules? _applied;
 
-    public PublishedPort? FindBoundPort(PortList ports) =>
-        connection.RunInHost(() => HostPorts.FindBound(ports, _relays.Has));
+    public PublishedPort? FindBoundPort(PortList ports) => connection.RunInHost(() => HostPorts.FindBound(ports));
 
     public NatRules? ReadNat()
     {
@@ -44,7 +43,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
         // Forwarding is on only while the table limits it.
         if (known is null)
             _routing.Restore(links);
-        _relays.Set(op.Rules?.Relays ?? []);
+        _sockets.Set(op.Rules);
         _written = null;
         long handle;
         try
@@ -87,7 +86,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
 
     public void Dispose()
     {
-        _relays.Set([]);
+        _sockets.Set(null);
         _guard.Dispose();
     }
 
@@ -151,7 +150,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
         }
 
         if (_written is { } intact)
-            _relays.Set(intact.Rules.Relays); // Another program may have given up a port.
+            _sockets.Set(intact.Rules); // Another program may have given up a port.
         return handle is null
             ? null
             : _written?.Rules

@@ -12,42 +12,27 @@ namespace IpvlanActors.Netlink.Nat;
 /// <summary>Relays the IPv6 clients of one published port through connections of the host's own.</summary>
 internal sealed class PortRelay(Socket listener, IPEndPoint target) : IDisposable
 {
-    /// <summary>The limit for all ports of each protocol, which protects the daemon's memory and descriptors.</summary>
+    /// <summary>The limit for all ports of each protocol.</summary>
     private const int MaxClients = 2048;
 
     private const int StreamBuffer = 16 * 1024;
-    private const int FreeBind = 78; // IPV6_FREEBIND
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
-    private static readonly SemaphoreSlim Slots = new(MaxClients);
-
-    /// <summary>The time of each flow's last datagram, for all ports.</summary>
-    private static readonly ConcurrentDictionary<Flow, long> LastUses = new();
+    private static readonly RelayClients Connections = new(MaxClients, replacesOwn: false);
+    private static readonly RelayClients Flows = new(MaxClients, replacesOwn: true);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<(IPEndPoint Client, IPPacketInformation Local), Flow> _flows = new();
 
-    /// <summary>Opens the listener in the calling thread's namespace. The address may appear later.</summary>
-    public static Socket Bind(PublishedPort port)
+    /// <summary>Makes a bound socket ready for <see cref="Start"/>.</summary>
+    public static void Prepare(Socket socket)
     {
-        var type = port.Protocol == PortProtocol.Tcp ? SocketType.Stream : SocketType.Dgram;
-        var socket = new Socket(AddressFamily.InterNetworkV6, type, (ProtocolType)port.Protocol);
-        try
-        {
-            socket.SetRawSocketOption(IPPROTO_IPV6, FreeBind, BitConverter.GetBytes(1));
+        if (socket.SocketType == SocketType.Stream)
+            socket.Listen();
+        else
             socket.SetSocketOption(SocketOptionLevel.IPv6, SocketOptionName.PacketInformation, true);
-            socket.Bind(new IPEndPoint(port.HostAddress!.Value.ToIPAddress(), port.HostPort));
-            if (type == SocketType.Stream)
-                socket.Listen();
-            return socket;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
     }
 
     public static PortRelay Start(Socket listener, PortForward forward)
@@ -67,6 +52,18 @@ internal sealed class PortRelay(Socket listener, IPEndPoint target) : IDisposabl
 
     private static bool IsEnd(Exception e) =>
         e is SocketException or OperationCanceledException or ObjectDisposedException;
+
+    private static void Cancel(CancellationTokenSource client)
+    {
+        try
+        {
+            client.Cancel();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The client has just ended.
+        }
+    }
 
     private async Task Listen(PortProtocol protocol, CancellationToken stop)
     {
@@ -90,18 +87,19 @@ internal sealed class PortRelay(Socket listener, IPEndPoint target) : IDisposabl
     private async Task RelayStream(Socket accepted, CancellationToken stop)
     {
         using var client = accepted;
-        if (!await Slots.WaitAsync(0, CancellationToken.None))
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var place = new RelayClient(this, () => Cancel(end));
+        if (!Connections.TryAdd(place))
             return;
         try
         {
-            using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
             using var server = new Socket(target.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
             client.NoDelay = true;
             client.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
             end.CancelAfter(ConnectTimeout);
             await server.ConnectAsync(target, end.Token);
             end.CancelAfter(Timeout.InfiniteTimeSpan);
-            await Task.WhenAll(Copy(client, server, end), Copy(server, client, end));
+            await Task.WhenAll(Copy(client, server, place, end), Copy(server, client, place, end));
         }
         catch (Exception e) when (IsEnd(e))
         {
@@ -109,18 +107,22 @@ internal sealed class PortRelay(Socket listener, IPEndPoint target) : IDisposabl
         }
         finally
         {
-            Slots.Release();
+            Connections.Remove(place);
         }
     }
 
     /// <summary>Passes on the end of one direction. A failure ends both.</summary>
-    private static async Task Copy(Socket from, Socket to, CancellationTokenSource end)
+    private static async Task Copy(Socket from, Socket to, RelayClient place, CancellationTokenSource end)
     {
         var buffer = new byte[StreamBuffer];
         try
         {
             while (await from.ReceiveAsync(buffer, end.Token) is > 0 and var length)
+            {
+                place.OnData();
                 await to.SendAsync(buffer.AsMemory(0, length), end.Token);
+            }
+
             to.Shutdown(SocketShutdown.Send);
         }
         catch (SocketException)
@@ -141,20 +143,13 @@ internal sealed class PortRelay(Socket listener, IPEndPoint target) : IDisposabl
         var key = ((IPEndPoint)received.RemoteEndPoint, received.PacketInformation);
         if (!_flows.TryGetValue(key, out var flow))
         {
-            // UDP has no end of connection, so evict the least recently used flow.
-            if (LastUses.Count >= MaxClients && LastUses.MinBy(use => use.Value).Key is var oldest)
-            {
-                LastUses.TryRemove(oldest, out _);
-                await oldest.Idle.CancelAsync();
-            }
-
-            flow = _flows[key] = new(CancellationTokenSource.CreateLinkedTokenSource(stop));
-            LastUses[flow] = Environment.TickCount64;
+            var idle = CancellationTokenSource.CreateLinkedTokenSource(stop);
+            flow = _flows[key] = new(idle, new(this, () => Cancel(idle)));
+            Flows.TryAdd(flow.Place);
             _ = RelayReplies(key, flow);
         }
 
-        if (LastUses.TryGetValue(flow, out var previous))
-            LastUses.TryUpdate(flow, Environment.TickCount64, previous);
+        flow.Place.OnData();
         flow.Idle.CancelAfter(IdleTimeout);
         if (flow.Server is { } server)
             await server.SendAsync(buffer.Memory[..received.ReceivedBytes], stop);
@@ -181,7 +176,7 @@ internal sealed class PortRelay(Socket listener, IPEndPoint target) : IDisposabl
         }
         finally
         {
-            LastUses.TryRemove(flow, out _);
+            Flows.Remove(flow.Place);
             flow.Idle.Dispose();
         }
     }
@@ -226,9 +221,11 @@ internal sealed class PortRelay(Socket listener, IPEndPoint target) : IDisposabl
         }
     }
 
-    private sealed class Flow(CancellationTokenSource idle)
+    private sealed class Flow(CancellationTokenSource idle, RelayClient place)
     {
         public CancellationTokenSource Idle => idle;
+
+        public RelayClient Place => place;
 
         public Socket? Server { get; set; }
     }

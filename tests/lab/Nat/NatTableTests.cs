@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using IpvlanActors.Domain.Addressing;
@@ -133,6 +134,48 @@ public sealed class NatTableTests : IDisposable
         using (new AddressEcho(_host.Path))
             Assert.Equal(ports.All[0].At(80), Nat.FindBoundPort(ports));
         Assert.Null(Nat.FindBoundPort(ports));
+    }
+
+    [NatFact(needsIpvlan: false)]
+    public async Task Reserved_port_is_refused_to_servers_and_to_clients_until_it_is_released()
+    {
+        _host.Ip("link set lo up");
+        string[] ports =
+        [
+            "0.0.0.0:80:80",
+            "0.0.0.0:80:80/udp",
+            "[::]:80:80",
+            "192.0.2.99:81:81",
+            "0.0.0.0:32000-33000:32000-33000",
+        ];
+        _host.ApplyChecked(new SetNat(Rules with { Reserved = [.. ports.SelectMany(p => PublishedPort.Parse(p)!)] }));
+
+        await AddressEcho.AssertSeenAs("ConnectionRefused", _host.Path, "10.0.0.1:80");
+        Assert.True(CanServe("0.0.0.0:32768", ProtocolType.Tcp)); // the first port for outgoing connections
+        _host.Ip("address add 192.0.2.99/32 dev lo");
+        string[] servers = ["0.0.0.0:80", "127.0.0.1:80", "[::1]:80", "192.0.2.99:81", "0.0.0.0:32767"];
+        Assert.All(servers, server => Assert.False(CanServe(server, ProtocolType.Tcp)));
+        Assert.False(CanServe(servers[0], ProtocolType.Udp));
+
+        _host.ApplyChecked(new SetNat(Rules));
+        Assert.All(servers, server => Assert.True(CanServe(server, ProtocolType.Tcp)));
+        Assert.True(CanServe(servers[0], ProtocolType.Udp));
+
+        bool CanServe(string address, ProtocolType protocol)
+        {
+            using var socket = AddressEcho.Open(_host.Path, protocol);
+            try
+            {
+                socket.Bind(IPEndPoint.Parse(address));
+                if (protocol == ProtocolType.Tcp)
+                    socket.Listen();
+                return true;
+            }
+            catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+            {
+                return false;
+            }
+        }
     }
 
     private static NatOpening Open(string source, string destination) =>

@@ -129,7 +129,7 @@ public sealed class DoctorFirewallTests : DoctorTestBase
     [Theory]
     [InlineData("", "", null)]
     [InlineData("", "{'counter':null},{'xt':{'type':'target','name':'REJECT'}}", null)]
-    [InlineData("", From + "'eth0'}}," + Drop, "'iptables -t filter -I FORWARD 2 -o ipvnat-+ -j ACCEPT'")]
+    [InlineData("", From + "'eth0'}}," + Drop, "-I FORWARD 2 -o ipvnat-+ -m comment --comment containers -j ACCEPT")]
     [InlineData(Drop, "", "'iptables -t filter -I DOCKER-USER -o ipvnat-+ -j RETURN'")]
     public void Default_of_the_FORWARD_chain_is_left_to_the_daemon(string user, string last, string? advice)
     {

@@ -76,6 +76,25 @@ public sealed class DockerPortTests : DockerPluginTestBase
     }
 
     [Fact]
+    public async Task Container_in_two_networks_publishes_a_port_until_its_gateway_changes()
+    {
+        foreach (var (network, subnet) in new[] { ('a', "10.1.0"), ('c', "10.2.0") })
+        {
+            await CreateNetwork(network, $"{subnet}.0/24", ("parent", "eth0"), ("nat", "on"));
+            var request = Endpoint(network, network, $"{subnet}.2/24", options: Ports(8080, 8080));
+            await CallOk("NetworkDriver.CreateEndpoint", request);
+            await CallOk("NetworkDriver.Join", Join(network, network));
+        }
+
+        Assert.Single(Machine.Kernel.Nat!.Reserved);
+        await CallOk("NetworkDriver.RevokeExternalConnectivity", IdRequest('a', 'a'));
+        Assert.Empty(Machine.Kernel.Nat.Reserved);
+
+        await CallOk("NetworkDriver.ProgramExternalConnectivity", Endpoint('c', 'c', "", options: Ports(8080, 8080)));
+        Assert.Equal("10.2.0.2", $"{Assert.Single(Machine.Kernel.Nat.Forwards).Target}");
+    }
+
+    [Fact]
     public async Task Long_range_survives_a_restart_and_is_avoided_when_a_host_port_is_chosen()
     {
         await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"), ("nat", "full"));

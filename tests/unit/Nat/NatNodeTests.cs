@@ -141,6 +141,43 @@ public sealed class NatNodeTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("", "8080:80 127.0.0.1:53:53/udp", "0.0.0.0:8080:80/tcp 127.0.0.1:53:53/udp")]
+    [InlineData("", "80-81:80-81", "0.0.0.0:80:80/tcp 0.0.0.0:81:81/tcp")]
+    [InlineData("", "10000-20000:10000-20000/udp", "0.0.0.0:10000-20000:10000-20000/udp")]
+    [InlineData("podman", "8080:80", "")]
+    public async Task Ports_are_reserved_unless_the_runtime_may_bind_them(string runtime, string ports, string expected)
+    {
+        await _node.Create("web", "10.9.0.0/24", NatOptions);
+
+        await _node.AssertSuccess<EndpointReply>(
+            Join("a", ports.Split(' ')) with
+            {
+                Names = new() { Runtime = runtime },
+            }
+        );
+
+        Assert.Equal(expected, string.Join(' ', _host.Kernel.Nat!.Reserved));
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("a"));
+        Assert.Empty(_host.Kernel.Nat.Reserved);
+    }
+
+    [Fact]
+    public async Task Reserved_port_does_not_refuse_a_repeated_join_or_the_containers_second_network()
+    {
+        await _node.Create("web", "10.9.0.0/24", NatOptions);
+        await _node.Create("back", "10.8.0.0/24", NatOptions);
+        var join = Join("a", "8080:80");
+        await _node.AssertSuccess<EndpointReply>(join);
+
+        await _node.AssertSuccess<EndpointReply>(join);
+        await _node.AssertSuccess<EndpointReply>(
+            new JoinEndpointCommand("back", "a", "a2", null, null, "eth1") { Publish = ["8080:80"] }
+        );
+
+        Assert.Single(_host.Kernel.Nat!.Reserved);
+    }
+
+    [Theory]
     [InlineData(CallerRole.Attach, false)]
     [InlineData(CallerRole.Client, false)]
     [InlineData(CallerRole.Admin, true)]

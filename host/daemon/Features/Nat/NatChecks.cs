@@ -81,9 +81,10 @@ internal static class NatChecks
     }
 
     /// <summary>
-    /// Warns of a process that has bound a host port after it was published. Podman and CRI-O reserve ports that way,
-    /// and so does Docker for a container that is also on a bridge.
+    /// Warns of a process that has bound a host port while the daemon did not reserve it. Podman and CRI-O bind their
+    /// containers' ports themselves, and so does Docker for a container that is also on a bridge.
     /// </summary>
+    /// <param name="readListeners">Lists the sockets of other processes.</param>
     public static IEnumerable<HealthCondition> CheckListeners(
         HostView view,
         DockerContainers? docker,
@@ -92,12 +93,10 @@ internal static class NatChecks
     {
         var publishers = GetPublishers(view)
             .FindAll(e =>
-                e.Names.Runtime is "" or EndpointNames.Docker
+                !PortRules.MayBindPorts(e.Names.Runtime)
                 && docker?.ByEndpoint.GetValueOrDefault(e.Endpoint)?.Connections.Any(c => c.Endpoint is null) != true
             );
-
-        // The daemon's own relays listen on IPv6.
-        var listeners = publishers.Count == 0 ? [] : readListeners().FindAll(l => l.Local.Address.IsV4);
+        var listeners = publishers.Count == 0 ? [] : readListeners();
         return (
             from endpoint in publishers
             from port in endpoint.Spec.Published!.All

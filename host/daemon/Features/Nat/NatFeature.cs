@@ -23,7 +23,7 @@ internal sealed class NatFeature : Feature
         new() { Step = c => new NatStep(c.Node, c.Netlink), ReviewNetwork = id => Review(id, node.View.Current) };
 
     private static IEnumerable<HealthCondition> CheckListeners(CheckContext c) =>
-        NatChecks.CheckListeners(c.View, c.Models.DockerContainers.Current, ProcSockets.ReadListeners);
+        NatChecks.CheckListeners(c.View, c.Models.DockerContainers.Current, ProcSockets.ReadOtherListeners);
 
     private static async Task<IEnumerable<HealthCondition>> CheckTraffic(CheckContext c) =>
         await new NatTrafficChecks(c.View, c.Kernel, c.Files).Run();
