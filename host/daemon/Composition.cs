@@ -17,6 +17,7 @@ using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Daemon.Security;
+using IpvlanActors.Daemon.Upgrade;
 using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
 using IpvlanActors.Netlink.Tracing;
@@ -67,7 +68,8 @@ public static class Composition
     {
         system.Log.Info("ipvland {Version} is starting", NodeApi.GetVersion().Version);
         var current = () => daemon()?.Settings ?? settings;
-        var parts = NodeParts.Create(system.Log);
+        var upgrade = await NatUpgrade.Create(settings, system.Log);
+        var parts = upgrade.HoldPolicy(NodeParts.Create(system.Log));
         MacvlanOverride.Warn(system.Log);
 
         // Lock the journal before reading it: a restore between this read and the first write would go unnoticed.
@@ -130,13 +132,13 @@ public static class Composition
             Probe = CreateProbeSettings(current),
             DirectoryFolder = Path.Join(settings.Data, "endpoints"),
             ListDockerNetworks = dockerNetworks.Run,
-            Features = [.. Feature.All.Select(f => f.Load(context, settings, parts))],
+            Features = [.. Feature.All.Select(f => f.Load(context, settings, parts)), upgrade.ToFeature()],
             OpenHistory = () => new HostHistory(settings.JournalPath),
             OpenRegistryHistory = () => settings.Journal.OpenHistory(settings.JournalPath),
         };
         new TraceCollector(context, new PathInspector()).Register();
         var node = system.ActorOf(Props.Create<NodeActor>(context, machine), "node");
-        var ready = await node.Ask<NodeReady>(new StartNode(), TimeSpan.FromMinutes(2));
+        var ready = await upgrade.Await(node.Ask<NodeReady>(new StartNode(), TimeSpan.FromMinutes(2)));
         return new(system, context, ready.Commands, ready.Incarnation);
     }
 

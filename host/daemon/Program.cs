@@ -4,6 +4,7 @@ using System.Runtime.Versioning;
 using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
+using IpvlanActors.Daemon.Upgrade;
 
 [assembly: SupportedOSPlatform("linux")]
 
@@ -56,6 +57,7 @@ var root = new RootCommand(
     ),
     new Command("certs", "Create a CA and TLS certificates for hosts and clients. See 'ipvland certs --help'."),
     ConfigCheck.Build(),
+    UpgradeCheck.Build(),
     UninstallCommand.Build(),
     TokenCommand.Build(),
     DoctorCommand.Build(),

@@ -11,7 +11,7 @@ read -ra HOSTS <<< "$HOST_NAMES"
 DATA=/var/lib/upgrade
 declare -A DAEMON=() VERSION=() # by host
 declare -A ADDRESS=()           # by container, whose name starts with that of its host
-declare -A PRIVATE=()           # by host, the address of a container that other networks cannot reach
+declare -A PRIVATE=()           # by host, the addresses of the containers that other networks cannot reach
 
 inside() { nsenter --net="/run/netns/$1" "${@:2}"; }
 ctl() { "$NEW/ipvlanctl" --socket "/run/$1.sock" "${@:2}"; }
@@ -66,6 +66,12 @@ start() {
 stop() {
   kill "${DAEMON[$1]}"
   wait "${DAEMON[$1]}"
+}
+
+expect_exit() { # HOST CODE
+  local code=0
+  wait "${DAEMON[$1]}" || code=$?
+  expect "Exit code of $1" "$2" $code
 }
 
 # Waits for a settled cluster whose hosts report the expected versions.

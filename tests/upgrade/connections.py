@@ -2,6 +2,7 @@
 
     connections.py serve PORT [DENIED]          echo on PORT, and listen on the port DENIED
     connections.py use ADDRESS PORT [DENIED]    use that server until SIGTERM, and exit with 1 at the first wrong result
+    connections.py hold ADDRESS PORT [DENIED]   the same with one new connection at the end, and print the longest pause
 """
 import signal
 import socket
@@ -22,9 +23,13 @@ class Echo(socketserver.BaseRequestHandler):
             self.request.sendall(data)
 
 
+class Server(socketserver.ThreadingTCPServer):
+    address_family = socket.AF_INET6
+
+
 def serve(port, denied=0):
-    with socket.create_server(("", int(denied))), socketserver.ThreadingTCPServer(("", int(port)), Echo) as server:
-        server.serve_forever()
+    with socket.create_server(("", int(denied)), family=socket.AF_INET6, dualstack_ipv6=True):
+        Server(("", int(port)), Echo).serve_forever()
 
 
 def connect(server):
@@ -40,26 +45,31 @@ def exchange(connection):
     return connection
 
 
-def use(address, port, denied=None):
+def use(address, port, denied=None, may_pause=False):
     stop, server = threading.Event(), (address, int(port))
     signal.signal(signal.SIGTERM, lambda *_: stop.set())
     idle, busy, rounds = connect(server), connect(server), 0
     print("connected", flush=True)
+    pause = 0
     while not stop.is_set():
+        started = time.monotonic()
         exchange(busy)
-        connect(server).close()
+        pause = max(pause, time.monotonic() - started)
+        if not may_pause:
+            connect(server).close()
         if denied:
-            with socket.socket() as probe:
+            with socket.socket(busy.family) as probe:
                 probe.settimeout(INTERVAL)
                 assert probe.connect_ex((address, int(denied))) != 0, "a denied connection was admitted"
         else:
             time.sleep(INTERVAL)
         rounds += 1
     exchange(idle)
-    print(f"{rounds} new connections")
+    connect(server).close()
+    print(f"longest pause {pause:.2f} s" if may_pause else f"{rounds} new connections")
 
 
 if sys.argv[1] == "serve":
     serve(*sys.argv[2:])
 else:
-    use(*sys.argv[2:])
+    use(*sys.argv[2:], may_pause=sys.argv[1] == "hold")

@@ -5,6 +5,8 @@
 . tests/upgrade/cluster.sh
 # shellcheck source=tests/upgrade/connections.sh
 . tests/upgrade/connections.sh
+# shellcheck source=tests/upgrade/nat.sh
+. tests/upgrade/nat.sh
 # shellcheck source=tests/upgrade/security.sh
 . tests/upgrade/security.sh
 
@@ -55,31 +57,19 @@ replace() { # HOST OLD|NEW
   wait_for_hosts
 }
 
-# Connects web on h2 to db on h1, and h1 to the published port of web, in a network with the options of the README's
-# Compose example. It needs another mode than the other networks, and so another parent.
-connect_shop() {
-  local name
-  add_segment 1
-  ctl h1 network create --subnet 10.102.0.0/16 -o parent=eth1 -o nat=only -o dns=on shop
-  eventually ctl h2 network inspect shop
-  for name in db web; do ip netns add $name; done
-  ctl h1 endpoint join shop --netns /run/netns/db --name db
-  ctl h2 endpoint join shop --netns /run/netns/web --name web --publish 8080:80
-  PRIVATE=([h1]=$(address_of db) [h2]=$(address_of web))
-  serve /run/netns/db 6379
-  serve /run/netns/web 80
-  open_connections db /run/netns/web "${PRIVATE[h1]}" 6379
-  open_connections published /run/netns/h1 10.0.1.2 8080
-}
-
+# With NAT, h1 first refuses to upgrade, and h2 crashes while its containers have no links.
 upgrade_in_order() {
   local host
   start_previous_release
-  [ -z "$NAT" ] || connect_shop
+  [ -z "$NAT" ] || start_nat_containers
   for host; do
-    replace "$host" NEW
+    if [[ -n $NAT && $host = h1 ]]; then refuse_behind_firewall h1; else stop "$host"; fi
+    [[ -z $NAT || $host != h2 ]] || crash_at h2 unplugged
+    start "$host" NEW
+    wait_for_hosts
     use_cluster
   done
+  [ -z "$NAT" ] || check_nat_containers
   close_connections
 }
 

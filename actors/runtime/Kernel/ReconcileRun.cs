@@ -43,6 +43,12 @@ internal sealed class ReconcileRun(
         if (withSandboxes)
             stale ??= previous.Host.MustConfirm ? StaleEndpoints.Find(previous, observed.Sandboxes) : [];
         var plan = await Plan(observed, withSandboxes, stale ?? []);
+        foreach (var step in steps.All)
+        {
+            if (await step.Migrate(plan))
+                return await Reconcile(withSandboxes, backoff, clock);
+        }
+
         var (view, desired) = (plan.View, plan.Desired);
         var delta = KernelDelta.Between(desired, plan.Observed);
         if (withSandboxes)

@@ -11,6 +11,10 @@ public abstract class ReconcilerStep
     /// <summary>Adds the feature's desired objects, and the installed ones that the plan does not have yet.</summary>
     public abstract Task Plan(ReconcilePlan plan);
 
+    /// <summary>Converts the kernel objects of an earlier release, once the plan is complete.</summary>
+    /// <returns>True if the kernel has changed, so that the run must start again.</returns>
+    public virtual Task<bool> Migrate(ReconcilePlan plan) => Task.FromResult(false);
+
     /// <summary>Adopts the result of the feature's operation of <see cref="KernelStage.Setup"/>.</summary>
     public virtual ObservedKernel Refresh(ObservedKernel observed, ObservedKernel after) => observed;
 

@@ -7,6 +7,7 @@ using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
+using IpvlanActors.Netlink.Upgrade;
 
 namespace IpvlanActors.Daemon.Cli;
 
@@ -83,8 +84,10 @@ public static class UninstallCommand
                         all.With(kernel.For<IServiceKernel>().ObserveServices(place).Objects)
                     ),
             };
-            var ops = KernelDelta.Between(Nothing, observed).Ops;
+            var ops = KernelDelta.Between(Nothing, observed).Ops.AddRange(OldNatObjects.DeleteLinks(observed.Links));
             var remaining = dryRun ? ops.Length : Apply(kernel, ops, error);
+            if (!dryRun)
+                OldNatObjects.DeleteFilters(observed.Links);
             if (json)
             {
                 output.WriteLine(

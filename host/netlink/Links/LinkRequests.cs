@@ -235,7 +235,7 @@ internal static class LinkRequests
     }
 
     /// <param name="mac">The link's own MAC address, or null.</param>
-    private static void EndSlave(ref NetlinkWriter writer, LinkType type, string? mac)
+    public static void EndSlave(ref NetlinkWriter writer, LinkType type, string? mac)
     {
         if (mac is not null && !type.SharesParentMac)
             writer.Bytes(IfLink.IFLA_ADDRESS, MacAddresses.ToBytes(mac));

@@ -3,7 +3,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Crash;
 
 /// <summary>
-/// The points at which a test can make the daemon kill itself, grouped by command. Add every new crash point here.
+/// The points at which a test can make the daemon kill itself, grouped by command. Add every new crash point here,
+/// except those of the upgrade, which are in tests/upgrade/nat.sh.
 /// </summary>
 internal static class CrashPoints
 {
