@@ -90,6 +90,7 @@ public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLife
 
         await AssertSource(H1, cluster.H1.Namespace, ClusterIp, 15006);
         await AssertSource(H3, cluster.H3.Namespace, ClusterIp, 15006);
+        await AssertSource([Gateway[0], H1[1]], server.Namespace, ClusterIp, 15006);
         await AssertSource(Outside, cluster.Routers[0], H1, 8080);
         await AssertSource(clients[0].Pod.Addresses, clients[0].Pod.Namespace, H1, 8080);
         await AssertSource(Gateway, server.Namespace, H1, 8080);
@@ -263,6 +264,11 @@ public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLife
                 ip6 daddr {{ClusterIp[1]}} dnat ip6 to {{server.Addresses[1]}}
               }
               chain pods { type nat hook prerouting priority -100; jump services; }
+              chain hairpin {
+                type nat hook postrouting priority 100
+                ct original ip daddr {{ClusterIp[0]}} ip saddr {{server.Addresses[0]}} masquerade
+                ct original ip6 daddr {{ClusterIp[1]}} ip6 saddr {{server.Addresses[1]}} masquerade
+              }
               chain node { type nat hook output priority -100; jump services; }
             }
             """

@@ -16,7 +16,8 @@ OVERRIDES = {"flag": "bridge"} if IS_DIRECT else {}
 PODS = {"client": "h1", "near": "h1", "far": "h2", "remote": "h3"}
 PROXY_HOSTS = ["h1", "h2"]
 ADDRESSES = {"router": cluster.ROUTER, **cluster.HOSTS}
-GATEWAY = ["10.244.0.1", "fd00:244::1"]
+# kube-proxy's masquerading does not select the IPv6 gateway address, which is deprecated.
+SOURCES = {"gateway": ["10.244.0.1", "fd00:244::1"], "proxy": ["10.244.0.1", cluster.HOSTS["h1"][1]]}
 SERVICES: dict[str, apiserver.Service] = {}
 
 # The client, the route that it takes, the server, and the owner of the source address that the server sees.
@@ -30,20 +31,20 @@ PATHS = [
     ("h1", "direct", "near", "gateway"),
     ("h1", "direct", "far", "h1"),
     ("h1", "direct", "remote", "h1"),
-    ("client", "ClusterIP", "client", "gateway"),
+    ("client", "ClusterIP", "client", "proxy"),
     ("client", "ClusterIP", "near", "gateway" if IS_DIRECT else "client"),
     ("client", "ClusterIP", "far", "client"),
     ("client", "ClusterIP", "remote", "client"),
     ("far", "ClusterIP", "near", "far"),
     ("client", "ClusterIP", "h1", "client"),
     ("client", "ClusterIP", "h2", "h1"),
-    ("h1", "ClusterIP", "near", "gateway"),
+    ("h1", "ClusterIP", "near", "proxy"),
     ("h1", "ClusterIP", "far", "h1"),
     ("h1", "ClusterIP", "remote", "h1"),
-    ("router", "NodePort", "near", "gateway"),
+    ("router", "NodePort", "near", "proxy"),
     ("router", "NodePort", "far", "h1"),
     ("router", "NodePort", "remote", "h1"),
-    ("client", "NodePort", "near", "gateway"),
+    ("client", "NodePort", "near", "proxy"),
     ("router", "local NodePort", "near", "router"),
 ]
 
@@ -56,7 +57,7 @@ def find_mismatch(case):
         "NodePort": lambda: (ADDRESSES["h1"][family], SERVICES[server].node_port),
         "local NodePort": lambda: (ADDRESSES["h1"][family], SERVICES["local"].node_port),
     }[route]()
-    source = (GATEWAY if seen == "gateway" else ADDRESSES[seen])[family]
+    source = (ADDRESSES | SOURCES)[seen][family]
     expected, actual = f"{server} {source}", echo.query(client, address, port, kind)
     return actual != expected and f"{client} to {address} port {port} ({route}, {kind.name}): {actual}, not {expected}"
 
