@@ -172,7 +172,7 @@ public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLife
     }
 
     [NatFact]
-    public async Task Doctor_reports_rules_that_L3S_bypasses_and_a_network_without_pods_changes_its_mode()
+    public async Task Doctor_reports_rules_that_L3S_bypasses_and_none_with_NAT()
     {
         const string Firewall =
             "table inet own { chain in { type filter hook input priority 0; tcp dport 22 drop; }; }";
@@ -186,7 +186,7 @@ public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLife
             StringComparison.Ordinal
         );
 
-        await cluster.RemovePods();
+        await cluster.ClearPods();
         var (client, server) = (await cluster.AddPod(cluster.H1), await cluster.AddPod(cluster.H1));
         await Nft(server.Namespace, Firewall);
         await WaitUntilReachable(client.Namespace, server);

@@ -27,7 +27,7 @@ public sealed class ClosedNatTests(ThreeHostCluster cluster) : IClassFixture<Thr
             [.. Between(web, gateway), .. Between(web, near), .. Between(web, far), .. Between(near, db)],
             lab.Hosts
         );
-        var suggested = await cluster.H1.Ctl.RunChecked("policy suggest");
+        var suggested = await cluster.H1.Ctl.RunChecked("policy suggest --denied");
         Assert.Matches("""\n  - {from: "shop/web", to: "10.1.0.1", ports: \[80/tcp]}""", suggested);
 
         // A sibling's packets do not pass the host, so the sender checks them too.
