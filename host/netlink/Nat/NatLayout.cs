@@ -1,5 +1,6 @@
 using System.Text;
 using IpvlanActors.Domain.Nat;
+using IpvlanActors.Netlink.Icmp;
 using IpvlanActors.Netlink.Nftables;
 using IpvlanActors.Netlink.Policy;
 using static IpvlanActors.Netlink.Uapi.NfFilters;
@@ -28,9 +29,12 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
 
     private const byte IcmpRedirect = 5;
     private const byte Icmp6Redirect = 137;
+    private const byte IcmpEchoRequest = 8;
+    private const byte Icmp6EchoRequest = 128;
 
     private static readonly Prefix Loopback4 = Prefix.Parse("127.0.0.0/8");
     private static readonly Prefix Loopback6 = Prefix.Parse("::1/128");
+    private static readonly Prefix LinkLocal6 = Prefix.Parse("fe80::/10");
 
     private readonly RuleBuilder _rule = new();
     private readonly NftTable _table = new();
@@ -72,6 +76,7 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
         foreach (var family in _families)
             AddSets(family);
         AddGatewayChecks();
+        AddProbes();
         AddPorts();
         AddIsolation();
         AddSourceTranslation();
@@ -124,7 +129,13 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
         var chains = _table.Chains;
 
         // Precedes conntrack. Unlike a veth pair into the container, a macvlan link keeps the container's mark.
-        chains["raw"] = new([IsGateway(NFT_META_IIFNAME).Goto("from_container")], new(NF_INET_PRE_ROUTING, -310));
+        chains["raw"] = new(
+            [
+                IsGateway(NFT_META_IIFNAME).Goto("from_container"),
+                _rule.MetaNot(NFT_META_PKTTYPE, Packets.PACKET_HOST).Goto("broadcast"),
+            ],
+            new(NF_INET_PRE_ROUTING, -310)
+        );
         chains["from_container"] = new([
             _rule.FailsReversePath().Drop(),
             _rule.Address(Loopback4, isSource: false).Drop(), // The gateway has route_localnet.
@@ -155,22 +166,41 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
         ]);
     }
 
+    /// <summary>
+    /// Passes other hosts' address probes to local containers. They come in broadcast frames, which the kernel would
+    /// not forward. The mark admits them later. See actors/design/routes.md#address-probes.
+    /// </summary>
+    private void AddProbes()
+    {
+        _table.Chains["broadcast"] = new(ForFamilies(f => [IsProbe(f).IsRoutedTo(GatewayPrefix).Goto("probe")]));
+        _table.Chains["probe"] = new([
+            _rule.AddPacketMark(PolicyRule.TranslatedMark),
+            _rule.SetPacketType(Packets.PACKET_HOST),
+        ]);
+    }
+
     private void AddPorts()
     {
         _table.Chains["ports"] = new([.. rules.Forwards.Select(Forward)]);
 
         // A machine on the segment must not reach ports that are published only on 127.0.0.1.
-        _table.Chains["prerouting"] = ToPorts(NF_INET_PRE_ROUTING, except: Loopback4);
+        _table.Chains["prerouting"] = ToPorts(NF_INET_PRE_ROUTING, except: Loopback4, [.. AnswerProbes()]);
 
         // The kernel does not route packets from ::1, so they are left to the relay.
-        _table.Chains["output"] = ToPorts(NF_INET_LOCAL_OUT, except: Loopback6);
+        _table.Chains["output"] = ToPorts(NF_INET_LOCAL_OUT, except: Loopback6, []);
 
-        NftChain ToPorts(uint hook, Prefix except) =>
+        NftChain ToPorts(uint hook, Prefix except, NftRule[] others) =>
             new(
-                [_rule.Address(except, isSource: false).Return(), _rule.IsLocal(Destination).Jump("ports")],
+                [_rule.Address(except, isSource: false).Return(), _rule.IsLocal(Destination).Jump("ports"), .. others],
                 new(hook, -100) { Type = "nat" }
             );
     }
+
+    /// <summary>The kernel forwards nothing from a link-local source, so the host replies for its container.</summary>
+    private IEnumerable<NftRule> AnswerProbes() =>
+        _families
+            .Where(f => f == IpFamily.V6)
+            .Select(f => IsAdmittedProbe(f).Address(LinkLocal6, isSource: true).Redirect());
 
     private void AddIsolation()
     {
@@ -206,6 +236,7 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
 
     private NftRule[] Isolate(IpFamily f) =>
         [
+            IsAdmittedProbe(f).Accept(),
             _rule.In(f, Source, Internal).NotIn(f, Destination, Internal).Drop(),
             _rule.Dispatch(f, isSource: false, GetName(Admit, f)),
             _rule.In(f, Destination, Nat).In(f, Source, Hosts).Accept(),
@@ -352,6 +383,13 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
         _rule
             .Meta(NFT_META_L4PROTO, family == IpFamily.V4 ? PortRange.Icmp : PortRange.Icmp6)
             .Payload(NFT_PAYLOAD_TRANSPORT_HEADER, 0, type);
+
+    private RuleBuilder IsProbe(IpFamily family) =>
+        IsIcmp(family, family == IpFamily.V4 ? IcmpEchoRequest : Icmp6EchoRequest)
+            .Payload(NFT_PAYLOAD_TRANSPORT_HEADER, IcmpEcho.HeaderLength, [.. IcmpEcho.Signature])
+            .In(family, Destination, Nat);
+
+    private RuleBuilder IsAdmittedProbe(IpFamily family) => IsProbe(family).HasPacketMark(PolicyRule.TranslatedMark);
 
     private static byte[] GatewayPrefix => Encoding.ASCII.GetBytes(PrivateLink.GatewayPrefix);
 

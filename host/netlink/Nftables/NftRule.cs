@@ -80,6 +80,16 @@ internal sealed class RuleBuilder
             })
             .Compare(NFT_CMP_EQ, new byte[sizeof(int)]);
 
+    /// <summary>Matches if the route to the packet's destination uses a link whose name starts with the prefix.</summary>
+    public RuleBuilder IsRoutedTo(byte[] prefix) =>
+        Expression("fib", (ref w) =>
+            {
+                w.Number(NFTA_FIB_DREG, NFT_REG_1);
+                w.Number(NFTA_FIB_RESULT, NFT_FIB_RESULT_OIFNAME);
+                w.Number(NFTA_FIB_FLAGS, NFTA_FIB_F_DADDR);
+            })
+            .Compare(NFT_CMP_EQ, prefix);
+
     public RuleBuilder HasPacketMark(uint bits) =>
         Add((ref w) => w.LoadMeta(NFT_META_MARK))
             .Add((ref w) => w.Mask(BitConverter.GetBytes(bits)))
@@ -253,6 +263,9 @@ internal sealed class RuleBuilder
     public NftRule ClearPacketMark() =>
         Add((ref w) => w.LoadValue(NFT_REG_1, new byte[sizeof(uint)])).StoreMeta(NFT_META_MARK);
 
+    public NftRule SetPacketType(byte type) =>
+        Add((ref w) => w.LoadValue(NFT_REG_1, [type])).StoreMeta(NFT_META_PKTTYPE);
+
     public NftRule Trace() => Add((ref w) => w.LoadValue(NFT_REG_1, [1])).StoreMeta(NFT_META_NFTRACE);
 
     public NftRule SetOriginalZone(ushort zone) =>
@@ -285,6 +298,9 @@ internal sealed class RuleBuilder
     }
 
     public NftRule Masquerade() => Expression("masq", static (ref _) => { }).Finish();
+
+    /// <summary>Translates the destination to an address of the input link.</summary>
+    public NftRule Redirect() => Expression("redir", static (ref _) => { }).Finish();
 
     public NftRule Accept() => Verdict(NF_ACCEPT);
 

@@ -61,6 +61,7 @@ internal static class NfTables
     public const uint NFT_META_MARK = 3;
     public const uint NFT_META_NFPROTO = 15;
     public const uint NFT_META_L4PROTO = 16;
+    public const uint NFT_META_PKTTYPE = 19;
 
     public const ushort NFTA_PAYLOAD_DREG = 1;
     public const ushort NFTA_PAYLOAD_BASE = 2;
@@ -104,6 +105,7 @@ internal static class NfTables
     public const ushort NFTA_FIB_RESULT = 2;
     public const ushort NFTA_FIB_FLAGS = 3;
     public const uint NFT_FIB_RESULT_OIF = 1;
+    public const uint NFT_FIB_RESULT_OIFNAME = 2;
     public const uint NFT_FIB_RESULT_ADDRTYPE = 3;
     public const uint NFTA_FIB_F_SADDR = 1;
     public const uint NFTA_FIB_F_DADDR = 2;

@@ -7,6 +7,7 @@ internal static class Packets
 {
     public const int AF_PACKET = 17;
     public const int SO_ATTACH_FILTER = 26;
+    public const byte PACKET_HOST = 0;
     public const byte PACKET_OUTGOING = 4;
 
     public const ushort ETH_P_IP = 0x0800;
