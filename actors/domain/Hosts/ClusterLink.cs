@@ -28,19 +28,22 @@ public static class ClusterLink
     }
 
     /// <summary>
-    /// Returns the link for <c>parent=auto</c> with NAT on a host without a default route: that of the cluster address,
-    /// or else the only plausible uplink. Returns null if neither exists.
+    /// Returns the link for <c>parent=auto</c> with NAT, or null. It is that of the default route, unless there is none
+    /// or it leads into a VPN. The link of the cluster address is then preferred, and next the only plausible uplink.
     /// </summary>
-    public static LinkName? FindWithoutDefaultRoute(Ip? address, ObservedKernel kernel)
+    public static LinkName? FindForNat(LinkName? defaultLink, Ip? address, ObservedKernel kernel)
     {
+        if (defaultLink is { } name && kernel.Link(name) is not { IsEthernet: false })
+            return name;
         if (Find(address, kernel) is { } cluster)
             return cluster.Name;
         var links = kernel
             .Addresses.Where(a => !a.Address.Address.IsLinkLocal)
             .Select(a => kernel.Link(a.LinkIndex))
             .OfType<ObservedLink>()
-            .Where(l => l is { IsLoopback: false, Kind: not ("bridge" or "dummy") } && !Ownership.IsOurAlias(l.Alias))
+            .Where(l => l is { IsLoopback: false, IsEthernet: true, Kind: not ("bridge" or "dummy") })
+            .Where(l => !Ownership.IsOurAlias(l.Alias))
             .Select(l => l.Name);
-        return links.Distinct().ToList() is [var only] ? only : null;
+        return links.Distinct().ToList() is [var only] ? only : defaultLink;
     }
 }

@@ -43,6 +43,13 @@ public sealed record OlderHostRules(string Cause, HostView View)
             : Check(id, next, current.Parents.Equals(next.Parents) ? parent : null);
     }
 
+    /// <summary>Returns a warning if older hosts do not close the network's unpublished ports, or null.</summary>
+    public string? GetWarning(NetworkSpec spec) =>
+        spec.HasNat && !NatDefinition.IsOnly(spec.Options) && !NatReach.IsClosed(spec)
+            ? $"{Cause}, which leaves the unpublished ports of its containers open to other machines. Upgrade that "
+                + "host, or use nat=only until then."
+            : null;
+
     /// <summary>Returns the change to <c>nat=only</c>, which has an effect only on older hosts.</summary>
     public static IEnumerable<SpecChange> GetSpellingChanges(NetworkSpec current, NetworkSpec next)
     {

@@ -68,18 +68,6 @@ public sealed record NetworkSpec(
     [JsonIgnore]
     public bool HasNat => NetworkOptions.Nat.IsEnabled(Options);
 
-    /// <summary>Whether hosts also enable forwarding for the network, and accept it in Docker's firewall.</summary>
-    [JsonIgnore]
-    public bool HasFullNat => NatDefinition.ImpliesL3(Options);
-
-    /// <summary>Whether machines outside the cluster reach only the network's published ports.</summary>
-    [JsonIgnore]
-    public bool HasOnlyNat => NatDefinition.IsOnly(Options);
-
-    /// <summary>Whether the network uses NAT in L3 mode, where all of its traffic takes the host's hairpin.</summary>
-    [JsonIgnore]
-    public bool HasHairpin => Mode == IpvlanMode.L3 && HasNat;
-
     /// <summary>
     /// Whether hosts without endpoints advertise a next hop too. That is the default with NAT, where every host is a
     /// client of the containers and needs its peers to accept its tunnel.

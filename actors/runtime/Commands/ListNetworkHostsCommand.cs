@@ -66,6 +66,8 @@ public sealed record ListNetworkHostsCommand(string Network) : ReaderCommand<Net
     {
         var hosts = node.ReadModels.Catalogue.Current.Hosts.Values.Select(h => h.Name).Append(node.HostName);
         var warnings = NetworkEditor.FindUnknownHosts(spec, hosts);
+        if (spec.HasNat && KnownMembers.GetOlderHostRules(node.ReadModels)?.GetWarning(spec) is { } open)
+            warnings = warnings.Add(open);
         var missing = node.ReadModels.Features.Current.GetLinkProblem(spec.Options)
             ?? node.ReadModels.UnsupportedFilters.Current.GetValueOrDefault(id);
         if (missing is not null)

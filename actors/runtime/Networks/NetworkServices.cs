@@ -39,8 +39,7 @@ public sealed record NetworkServices(
         var address = fabric.LocalVtep?.Address;
         var preferred = spec.Labels.ContainsKey(ClusterLink.Label) ? address : null;
         return ClusterLink.Find(preferred, kernel, spec.ParentLinkType)?.Name
-            ?? DefaultLink()
-            ?? (spec.HasNat ? ClusterLink.FindWithoutDefaultRoute(address, kernel) : null);
+            ?? (spec.HasNat ? ClusterLink.FindForNat(DefaultLink(), address, kernel) : DefaultLink());
     }
 
     /// <summary>Applies one network's journaled state to the kernel.</summary>

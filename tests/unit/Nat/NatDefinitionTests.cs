@@ -163,6 +163,7 @@ public sealed class NatDefinitionTests
 
         var spec = rules.Adapt(Network('1'), Create(options), Eth0, Request(Subnet, options));
 
+        Assert.Equal(spec.Options.GetValueOrDefault("nat") == "on", rules.GetWarning(spec) is not null);
         if (expected is "on" or "only")
             Assert.Equal((expected, null), (spec.Options["nat"], rules.Check(Network('1'), spec, Eth0)));
         else

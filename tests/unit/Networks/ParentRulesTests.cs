@@ -53,12 +53,24 @@ public class ParentRulesTests
     }
 
     [Fact]
-    public void NAT_without_a_default_route_uses_the_cluster_link_or_the_only_uplink()
+    public void NAT_without_an_Ethernet_default_route_uses_the_cluster_link_or_the_only_uplink()
     {
-        Assert.Equal(Link("eth0"), ClusterLink.FindWithoutDefaultRoute(null, Observe()));
+        _kernel.AddLink("tun0", "10.8.0.1/24");
+        Assert.Equal("eth0", Find(null, null));
+        Assert.Equal("eth0", Find(Link("tun0"), null));
+
         _kernel.AddLink("eth1", "10.0.1.1/24");
-        Assert.Null(ClusterLink.FindWithoutDefaultRoute(null, Observe()));
-        Assert.Equal(Link("eth1"), ClusterLink.FindWithoutDefaultRoute(I("10.0.1.1"), Observe()));
+        Assert.Null(Find(null, null));
+        Assert.Equal("tun0", Find(Link("tun0"), null));
+        Assert.Equal("eth1", Find(Link("tun0"), I("10.0.1.1")));
+        Assert.Equal("eth0", Find(Link("eth0"), I("10.0.1.1")));
+
+        string? Find(LinkName? defaultLink, Ip? address)
+        {
+            var kernel = Observe();
+            var links = kernel.Links.Select(l => l with { IsEthernet = l.Name.Value != "tun0" });
+            return ClusterLink.FindForNat(defaultLink, address, new([.. links], kernel.Addresses, [], []))?.Value;
+        }
     }
 
     [Theory]
