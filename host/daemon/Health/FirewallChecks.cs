@@ -53,24 +53,29 @@ internal static class FirewallChecks
     /// Returns a warning for each chain that drops the forwarded traffic of the view's NAT networks. Their links need
     /// not exist yet, because the chains that the daemon opens itself are taken as open.
     /// </summary>
-    /// <inheritdoc cref="Run"/>
+    /// <param name="includesFirewalld">Whether the daemon has had its chance to give the gateway links a zone.</param>
     public static async Task<IReadOnlyList<HealthCondition>> FindForwardDrops(
         HostView view,
         bool hasPeers,
         Func<Task<string?>> listRuleset,
-        MachineFiles machine
+        MachineFiles machine,
+        bool includesFirewalld = false
     ) =>
         view.Networks.Values.Any(n => n.Spec is { HasNat: true }) && await Read(listRuleset) is { } ruleset
-            ? [.. new NatFirewallChecks(view, ruleset, machine).CheckForwarding(hasPeers, includesFirewalld: false)]
+            ? [.. new NatFirewallChecks(view, ruleset, machine).CheckForwarding(hasPeers, includesFirewalld)]
             : [];
 
     /// <summary>
     /// Checks this machine for the monitor. Skips a host that has only pod networks, because listing kube-proxy's
     /// ruleset is slow.
     /// </summary>
-    public static async Task<IEnumerable<HealthCondition>> Monitor(HostView view, bool hasPeers) =>
+    public static async Task<IEnumerable<HealthCondition>> Monitor(
+        HostView view,
+        bool hasPeers,
+        bool includesFirewalld
+    ) =>
         view.Networks.Values.Any(n => n.Spec is { HasNat: true, LinkType.IsPrivate: false })
-            ? await FindForwardDrops(view, hasPeers, ListRuleset, new("/"))
+            ? await FindForwardDrops(view, hasPeers, ListRuleset, new("/"), includesFirewalld)
             : [];
 
     public static Task<string?> ListRuleset() => Task.Run(NftProgram.ListRuleset);

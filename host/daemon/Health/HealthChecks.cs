@@ -55,7 +55,7 @@ internal static class HealthChecks
         new("return-route", InDoctor, async c => await ReturnRouteChecks.Run(c.Daemon.Node.Context, c.Files)),
         new("gateway", InDoctor, c => KernelChecks.CheckGateways(c.View)),
         new(Firewall, InDoctor, CheckFirewall),
-        new(Firewall, None, c => FirewallChecks.Monitor(c.View, HasPeers(c)), Firewall),
+        new(Firewall, None, MonitorFirewall, Firewall),
         // nft 1.0.6 can print invalid JSON for the table of a probe through NAT, so these follow the listings.
         new("source-check", InDoctor, async c => await SourceAddressChecks.Run(c.Daemon.Node.Context))
         {
@@ -116,6 +116,14 @@ internal static class HealthChecks
 
     private static async Task<IEnumerable<HealthCondition>> CheckFirewall(CheckContext c) =>
         await FirewallChecks.Run(c.View, FirewallChecks.ListRuleset, c.Files, c.Kernel, HasPeers(c));
+
+    /// <summary>The daemon sets up firewalld before it creates the first gateway link.</summary>
+    private static Task<IEnumerable<HealthCondition>> MonitorFirewall(CheckContext c) =>
+        FirewallChecks.Monitor(
+            c.View,
+            HasPeers(c),
+            includesFirewalld: c.Models.Kernel.Current.Observed.PrivateLinks.Any()
+        );
 
     private static bool HasPeers(CheckContext c) => c.Models.Catalogue.Current.Hosts.Count > 1;
 }

@@ -10,6 +10,9 @@ internal sealed class DropTracer : IDisposable
 {
     private const int FirstPriority = -500;
 
+    /// <summary>Each packet causes an event in every chain, and they are read only after the probe.</summary>
+    private const int EventBuffer = 8 * 1024 * 1024;
+
     private readonly NetlinkSocket _events;
     private readonly GuardTable _table;
     private readonly string _name = $"ipvland_probe{Random.Shared.Next():x8}";
@@ -19,7 +22,7 @@ internal sealed class DropTracer : IDisposable
 
     private DropTracer(NetlinkConnection connection, NftRule[] rules)
     {
-        _events = connection.RunInHost(NetlinkSocket.OpenNetfilter);
+        _events = connection.RunInHost(() => NetlinkSocket.Open(EventBuffer, Netfilter.NETLINK_NETFILTER));
         _events.JoinGroup(Netfilter.NFNLGRP_NFTRACE);
         var table = new NftTable();
         table.Chains["prerouting"] = new(rules, new(NF_INET_PRE_ROUTING, FirstPriority));

@@ -69,7 +69,7 @@ public sealed partial class FirewallAdviceTests(NatHostFixture fixture) : IClass
 
     [FirewallFact("ufw")]
     [Trait("run", "full")]
-    public async Task Advice_for_ufw_opens_routed_subnets_and_published_ports_need_none()
+    public async Task Advice_for_ufw_opens_routed_subnets_and_a_port_of_the_host()
     {
         await OnHost($"cp -a /etc/ufw/. {_folder}");
         var prelude = $"mount --bind {_folder} /etc/ufw";
@@ -79,6 +79,18 @@ public sealed partial class FirewallAdviceTests(NatHostFixture fixture) : IClass
         Assert.Equal(nameof(SocketError.TimedOut), await Query(RoutedServers[0]));
 
         await Follow(prelude, warnings: 2);
+
+        var container = (await Host.RunContainer("translated")).Namespace.Path;
+        _servers.Add(new(Host.Namespace.Path));
+        Assert.Equal(nameof(SocketError.TimedOut), await AddressEcho.Connect(container, "192.168.1.250:80"));
+        var limit = await Host.WaitForDoctor("chain ip filter INPUT keeps the containers of NAT network translated");
+        var command = Step().Match(limit).Groups["command"].Value.Replace("PORT", "80", StringComparison.Ordinal);
+        await OnHost($"{prelude}; {command}");
+        Assert.StartsWith(
+            "10.8.0.",
+            await AddressEcho.Connect(container, "192.168.1.250:80"),
+            StringComparison.Ordinal
+        );
     }
 
     [FirewallFact("firewalld")]

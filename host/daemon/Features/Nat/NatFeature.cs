@@ -33,6 +33,6 @@ internal sealed class NatFeature : Feature
         if (view.Networks.GetValueOrDefault(id) is not { Spec.HasNat: true } network)
             return [];
         view = HostView.Empty with { Networks = HostView.Empty.Networks.SetItem(id, network) };
-        return await FirewallChecks.Monitor(view, hasPeers: false);
+        return await FirewallChecks.Monitor(view, hasPeers: false, includesFirewalld: true);
     }
 }
