@@ -208,7 +208,9 @@ public sealed class LinuxKernel : IKernel
     public IDisposable? WatchTables(Action onChanged) =>
         TableMonitor.Start(
             _connection,
-            (_, table, chain) => table is NatRules.Table or HostEncryption.Table || chain == HostForwarding.Chain,
+            (_, table, chain) =>
+                table is NatRules.Table or HostEncryption.Table
+                || chain is HostForwarding.Chain or HostForwarding.NatChain,
             onChanged
         );
 

@@ -55,7 +55,7 @@ public sealed record DesiredNat(NatRules? Rules) : IDesiredFeature
         && rules.Sources.Except(rules.Internal).Any(s => s.Contains(source))
         && !rules.Routed.Any(s => s.Contains(destination));
 
-    /// <summary>Returns the hosts that a previous process knew: those in its table, and the ends of its routes.</summary>
+    /// <summary>Returns the hosts that a previous process knew, from its table and its routes.</summary>
     public static IEnumerable<Ip> FindHosts(ObservedKernel observed) =>
         observed
             .Routes.Where(r => r is { Metric: Ownership.PeerMetric, Protocol: Ownership.RouteProtocol, Table: 0 })
@@ -82,7 +82,7 @@ public sealed record DesiredNat(NatRules? Rules) : IDesiredFeature
     private static IEnumerable<HostNetworkState> GetNetworks(HostView view) =>
         view.Networks.Values.Where(n => n is { Spec.HasNat: true, Parent: not null });
 
-    /// <summary>Applies <see cref="NatReach.IsOpen(NetworkSpec, NetworkSpec)"/> to single subnets and prefixes.</summary>
+    /// <summary>Applies the rule of <see cref="NatReach"/> to single subnets and prefixes.</summary>
     private static IEnumerable<NatOpening> GetOpenings(NetworkSpec network, List<NetworkSpec> all)
     {
         var own = network.Subnets.Select(s => s.Prefix).ToList();

@@ -41,7 +41,7 @@ public static class NatAllowOption
                     + "names, as in 192.0.2.7,198.51.100.0/24,monitoring."
             );
 
-    /// <summary>Takes digits with dots for a mistyped address or range, although a network may have that name.</summary>
+    /// <summary>Takes digits with dots for a mistyped address, although a network may have that name.</summary>
     private static bool IsName(string text) =>
         NetworkSpecReader.IsValidName(text)
         && !(text.Contains('.') && text.All(c => char.IsAsciiDigit(c) || c is '.' or '-'));

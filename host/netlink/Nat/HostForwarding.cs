@@ -6,7 +6,7 @@ namespace IpvlanActors.Netlink.Nat;
 
 /// <param name="Commands">The commands that bring the other firewalls up to date.</param>
 /// <param name="DockerBridges">The bridges that Docker before version 28 names in the FORWARD chain.</param>
-internal sealed record FirewallChanges(List<string> Commands, List<LinkName> DockerBridges);
+internal sealed record FirewallChanges(List<Func<KernelFault?>> Commands, List<LinkName> DockerBridges);
 
 /// <summary>
 /// Keeps ipvland's rules in iptables. Docker sets the policy of the FORWARD chain to DROP, which no other table can
@@ -28,8 +28,10 @@ internal sealed partial class HostForwarding(NetlinkConnection connection)
     private static readonly string MarkExempt =
         $" -j MARK --set-xmark 0x{NatRules.ExemptMark:x}/0x{NatRules.ExemptMark:x}";
 
-    /// <summary>The families without NAT that are known to have none of the rules, and need not be read again.</summary>
+    /// <summary>The families without NAT that have none of the rules, and need not be read again.</summary>
     private readonly HashSet<IpFamily> _unused = [];
+
+    private readonly FirewalldZone _firewalld = new(connection);
 
     /// <summary>Reads the firewalls. If iptables is missing or unusable, Docker has no rules there either.</summary>
     /// <param name="rules">The desired rules, or null to remove everything.</param>
@@ -53,15 +55,17 @@ internal sealed partial class HostForwarding(NetlinkConnection connection)
             _unused.Remove(family);
             if (!isUsed && commands.Count == 0)
                 _unused.Add(family);
-            changes.Commands.AddRange(commands);
+            changes.Commands.AddRange(commands.Select(command => (Func<KernelFault?>)(() => Run(command).Fault)));
             changes.DockerBridges.AddRange(DockerJump().Matches(output).Select(m => LinkName.Parse(m.Groups[1].Value)));
         }
 
+        if (rules is not null && _firewalld.NeedsCheck)
+            changes.Commands.Add(_firewalld.Add);
         return changes;
     }
 
     public KernelFault? Apply(FirewallChanges changes) =>
-        changes.Commands.Select(command => Run(command).Fault).FirstOrDefault(fault => fault is not null);
+        changes.Commands.Select(run => run()).FirstOrDefault(fault => fault is not null);
 
     /// <summary>Only clients that route through this host to another one use no gateway.</summary>
     private static List<Rule> GetRules(IEnumerable<Prefix> transitSubnets) =>
@@ -188,7 +192,8 @@ internal sealed partial class HostForwarding(NetlinkConnection connection)
 
     /// <summary>Matches the rules of <see cref="GetRules"/>, and in the last line those of version 1.2.</summary>
     [GeneratedRegex(
-        @"^FORWARD (-[io] ipvnat-\+|-d \S+ ! -o ipvnat-\+|-s \S+ ! -i ipvnat-\+ -m conntrack --ctstate RELATED,ESTABLISHED"
+        @"^FORWARD (-[io] ipvnat-\+|-d \S+ ! -o ipvnat-\+"
+            + @"|-s \S+ ! -i ipvnat-\+ -m conntrack --ctstate RELATED,ESTABLISHED"
             + @"|-d \S+ -o ipvnat-\+ -m conntrack --ctstate (RELATED,ESTABLISHED|DNAT)) -j ACCEPT$"
     )]
     private static partial Regex OwnRule();
@@ -197,7 +202,8 @@ internal sealed partial class HostForwarding(NetlinkConnection connection)
     [GeneratedRegex(
         """^\s*((?<key>[io]ifname "ipvnat-\*")"""
             + """|(?<key>[io]ifname != "ipvnat-\*" ip6? [sd]addr \S+)( ct state \S+| xt match conntrack)?"""
-            + """|(?<key>oifname "ipvnat-\*" ip6? daddr \S+|ip6? daddr \S+ oifname "ipvnat-\*") (ct \S+|xt match) \S+)"""
+            + """|(?<key>oifname "ipvnat-\*" ip6? daddr \S+|ip6? daddr \S+ oifname "ipvnat-\*")"""
+            + @" (ct \S+|xt match) \S+)"
             + @" counter( packets \d+ bytes \d+)? accept\b"
     )]
     private static partial Regex SavedOwnRule();

@@ -97,7 +97,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
         && previous.Closed == next.Closed
         && next.Parents.All(parent => connection.ReadForwarding(parent) != HostRouting.Off);
 
-    /// <summary>Scanning conntrack takes time on a busy host, and new TCP ports have no entries that bypass them.</summary>
+    /// <summary>Scanning conntrack is slow on a busy host, and no entry bypasses a new TCP port.</summary>
     private static bool MayOutdateConnections(NatRules previous, NatRules next) =>
         previous.Routed != next.Routed
         || previous.Openings != next.Openings

@@ -1,7 +1,5 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
-using IpvlanActors.Tests.Lab.Dns;
 using IpvlanActors.Tests.Lab.Docker;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
@@ -10,7 +8,7 @@ using static IpvlanActors.Tests.Lab.Nat.AddressEcho;
 namespace IpvlanActors.Tests.Lab.Nat;
 
 /// <summary>Tests what users expect of a bridge's published ports, with Docker's default firewall.</summary>
-public sealed partial class BridgeBehaviourTests(NatHostFixture fixture) : IClassFixture<NatHostFixture>, IAsyncLifetime
+public sealed class BridgeBehaviourTests(NatHostFixture fixture) : IClassFixture<NatHostFixture>, IAsyncLifetime
 {
     private const string Lan = "192.168.1.250";
     private const string Vpn = "198.51.100.1";
@@ -45,21 +43,25 @@ public sealed partial class BridgeBehaviourTests(NatHostFixture fixture) : IClas
         await _phone.DisposeAsync();
     }
 
-    [DnsCaptureFact(Dockerd.Program)]
-    public async Task Full_NAT_needs_no_manual_step_and_obeys_bans()
+    [NatFact(needsIpvlan: false)]
+    public async Task NAT_needs_no_manual_step_obeys_bans_and_leaves_Dockers_bridges_closed()
     {
         await fixture.TypeManual("docker run");
         var container = await GetNamespace("shop");
         Assert.Contains("-P FORWARD DROP", await OnHost("iptables -S FORWARD"), StringComparison.Ordinal);
         await AssertSeenAs(Lan, container, "192.168.1.1:80");
-        await AssertOutboundBanNeedsTheAdvisedRule(container);
+        await AssertBridgesStayClosed(container);
         using (new AddressEcho(container))
         {
             await Nft(container, KillSwitch);
             Assert.Equal("192.168.1.1", await Connect(fixture.Router, Lan));
             Assert.Equal("198.51.100.2", await Connect(_phone, Vpn));
             await OnHost($"iptables -I {Ban}");
-            Assert.Equal(TimedOut, await Connect(fixture.Router, Lan));
+            var banned = await Task.WhenAll(
+                Connect(fixture.Router, Lan),
+                AddressEcho.Connect(container, "192.168.1.1:80")
+            );
+            Assert.Equal([TimedOut, TimedOut], banned);
             Assert.Empty(await GetFindings());
             await OnHost($"iptables -D {Ban}");
 
@@ -68,52 +70,20 @@ public sealed partial class BridgeBehaviourTests(NatHostFixture fixture) : IClas
             await Eventually.Holds(() => OnHost($"iptables -C{rule[2..]}"), 5, fixture.Host);
         }
 
-        using (await StartDnsServer())
-            Assert.Equal([DnsTools.ExternalAddress], await fixture.Router.Resolve(Lan, DnsTools.ExternalName));
-
-        await Docker.RunChecked("rm -f shop dns");
+        await Docker.RunChecked("rm -f shop");
         await Docker.RunChecked("network rm shop");
         await Eventually.Holds(() => OnHost("! iptables -S | grep ipvnat"), 10, fixture.Host);
     }
 
-    [DnsCaptureFact(Dockerd.Program)]
-    [Trait("run", "full")]
-    public async Task Doctor_names_what_L3S_mode_breaks_and_its_rules_work()
-    {
-        await Docker.RunChecked("network create -d ipvland --subnet 10.7.0.0/24 -o parent=eth0 -o nat=on shop");
-        await Docker.RunChecked("run -d --name shop --network shop -p 8081:80 alpine sleep 1000");
-        var container = await GetNamespace("shop");
-        using var server = new AddressEcho(container);
-        await OnHost($"iptables -I {Ban}");
-        Assert.Equal("192.168.1.1", await Connect(fixture.Router, Lan));
-        Assert.Equal(TimedOut, await Connect(_phone, Vpn));
-
-        var commands = (await GetFindings()).Select(finding => Command().Match(finding).Groups[1].Value).ToList();
-        Assert.Equal(2, commands.Count);
-        await OnHost(string.Join(';', commands));
-        Assert.Equal(TimedOut, await Connect(fixture.Router, Lan));
-        Assert.Equal("198.51.100.2", await Connect(_phone, Vpn));
-        Assert.Empty(await GetFindings());
-        await OnHost(Regex.Replace(string.Join(';', commands.Append($"iptables -I {Ban}")), " -[AI] ", " -D "));
-
-        await Nft(container, KillSwitch);
-        Assert.Equal(TimedOut, await Connect(fixture.Router, Lan));
-        using var dns = await StartDnsServer();
-        await Assert.ThrowsAsync<LabException>(() => fixture.Router.Dig(Lan, $"+time=1 {DnsTools.ExternalName}"));
-        var findings = await GetFindings();
-        Assert.Single(findings, f => Regex.IsMatch(f, "container shop .*kill switch.*nat=only"));
-        Assert.Single(findings, f => Regex.IsMatch(f, "container dns .*runs dnsmasq.*nat=only"));
-    }
-
     /// <summary>nft stores the rules in a form that iptables can no longer list.</summary>
-    [NatFact]
-    public async Task Full_NAT_works_after_nft_has_loaded_Dockers_rules_from_a_saved_firewall()
+    [NatFact(needsIpvlan: false)]
+    public async Task NAT_works_after_nft_has_loaded_Dockers_rules_from_a_saved_firewall()
     {
         const string CountRules = "nft list chain ip filter FORWARD | grep -c ipvnat";
         await OnHost("nft 'add rule ip filter FORWARD oifname docker0 ct state established,related accept'");
         Assert.Contains("incompatible", (await Host.Run("iptables", "-S", "FORWARD")).Err, StringComparison.Ordinal);
 
-        await Docker.RunChecked("network create -d ipvland --subnet 10.5.0.0/24 -o parent=eth0 -o nat=full saved");
+        await Docker.RunChecked("network create -d ipvland --subnet 10.5.0.0/24 -o parent=eth0 -o nat=on saved");
         await Docker.RunChecked("run -d --name saved --network saved -p 8081:80 alpine sleep 1000");
 
         await AssertSeenAs(Lan, await GetNamespace("saved"), "192.168.1.1:80");
@@ -130,7 +100,10 @@ public sealed partial class BridgeBehaviourTests(NatHostFixture fixture) : IClas
         Assert.Equal("2", (await OnHost(CountRules)).Trim());
 
         await OnHost("nft add rule ip filter FORWARD counter drop");
-        await Docker.RunChecked("network create -d ipvland --subnet 10.4.0.0/24 -o parent=eth0 -o nat=full late");
+        await Docker.RunChecked(
+            "network create -d ipvland --subnet 10.4.0.0/24 -o parent=eth0 -o nat=on -o nat_allow=192.168.1.1 late"
+        );
+        Assert.Equal("4", (await OnHost(CountRules)).Trim());
         await Docker.RunChecked("run -d --name late --network late alpine sleep 1000");
         await AssertSeenAs(Lan, await GetNamespace("late"), "192.168.1.1:80");
         await Docker.Clear("ipvland");
@@ -138,11 +111,11 @@ public sealed partial class BridgeBehaviourTests(NatHostFixture fixture) : IClas
         await OnHost("nft delete table ip filter; iptables -P FORWARD DROP");
     }
 
-    [NatFact]
+    [NatFact(needsIpvlan: false)]
     [Trait("run", "full")]
     public async Task Range_of_a_TURN_server_is_one_rule()
     {
-        await Docker.RunChecked("network create -d ipvland --subnet 10.6.0.0/24 -o parent=eth0 -o nat=full turn");
+        await Docker.RunChecked("network create -d ipvland --subnet 10.6.0.0/24 -o parent=eth0 -o nat=on turn");
         await Docker.RunChecked("run -d --name turn --network turn -p 54-16437:54-16437/udp alpine sleep 1000");
 
         using (new AddressEcho(await GetNamespace("turn")))
@@ -156,35 +129,26 @@ public sealed partial class BridgeBehaviourTests(NatHostFixture fixture) : IClas
         Assert.Contains("already publishes 54-16437:54-16437/udp", conflict.Err, StringComparison.Ordinal);
     }
 
-    private async Task AssertOutboundBanNeedsTheAdvisedRule(string container)
+    /// <summary>The first bridge has a generated name, and the second one that only Docker's rules reveal.</summary>
+    private async Task AssertBridgesStayClosed(string container)
     {
-        const string OutboundBan = "iptables -I DOCKER-USER -d 192.168.1.1 -j DROP";
-        await OnHost(OutboundBan);
-        var rule = Command().Match(Assert.Single(await GetFindings())).Groups[1].Value;
-        await OnHost(rule);
-
-        using var socket = Open(container, ProtocolType.Tcp);
-        Assert.Equal(TimedOut, await Query(socket, "192.168.1.1:80"));
-        Assert.Empty(await GetFindings());
-        await OnHost($"{OutboundBan}; {rule}".Replace(" -I ", " -D ", StringComparison.Ordinal));
-    }
-
-    /// <summary>Runs dnsmasq with its default wildcard socket in a container that publishes port 53.</summary>
-    private async Task<IDisposable> StartDnsServer()
-    {
-        await Docker.RunChecked("run -d --name dns --network shop -p 53:53/udp alpine sleep 1000");
-        return await Host.StartServer(
-            "127.0.0.1",
-            [
-                "nsenter",
-                $"--net={await GetNamespace("dns")}",
-                DnsTools.Dnsmasq,
-                "--no-daemon",
-                "--conf-file=/dev/null",
-                "--no-resolv",
-                $"--host-record={DnsTools.ExternalName},{DnsTools.ExternalAddress}",
-            ]
-        );
+        foreach (var (number, option) in new[] { (1, ""), (2, "-o com.docker.network.bridge.name=backend ") })
+        {
+            await Docker.RunChecked($"network create --subnet 172.30.{number}.0/24 {option}plain");
+            await Docker.RunChecked("run -d --name plain --network plain -p 8085:80 alpine sleep 1000");
+            var neighbour = await GetNamespace("plain");
+            using AddressEcho theirs = new(neighbour),
+                ours = new(container);
+            Assert.Equal($"172.30.{number}.1", await AddressEcho.Connect(container, $"{Lan}:8085"));
+            Assert.Equal("10.8.0.1", await AddressEcho.Connect(neighbour, $"{Lan}:8081"));
+            var direct = await Task.WhenAll(
+                AddressEcho.Connect(container, $"172.30.{number}.2:80"),
+                AddressEcho.Connect(neighbour, "10.8.0.2:80")
+            );
+            Assert.Equal([TimedOut, TimedOut], direct);
+            await Docker.RunChecked("rm -f plain");
+            await Docker.RunChecked("network rm plain");
+        }
     }
 
     private async Task<string> GetNamespace(string container) => $"/proc/{await Docker.GetPid(container)}/ns/net";
@@ -207,7 +171,4 @@ public sealed partial class BridgeBehaviourTests(NatHostFixture fixture) : IClas
 
     private static async Task Nft(string netns, string rules) =>
         (await Shell.Run("nsenter", [$"--net={netns}", "sh", "-c", "echo \"$0\" | nft -f -", rules])).EnsureSuccess();
-
-    [GeneratedRegex("'(iptables [^']+)'")]
-    private static partial Regex Command();
 }

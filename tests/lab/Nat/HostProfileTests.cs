@@ -18,7 +18,7 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
     private readonly List<AddressEcho> _servers = [];
     private Netns _router = null!;
 
-    [NatFact]
+    [NatFact(needsIpvlan: false)]
     public Task Readme_works_on_a_virtualization_host() =>
         AssertWorks(Bridge | StrictPaths | SecondLink | DenyInput | RejectForward);
 
@@ -27,30 +27,22 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
     [InlineData(Bond)]
     [InlineData(Bond | Vlan)]
     [InlineData(Vpn | StrictPaths)]
+    [InlineData(DenyOutput)]
     [InlineData(Ufw)]
     [InlineData(Firewalld)]
     public Task Readme_works_on_the_profile(HostProfile profile) => AssertWorks(profile);
 
-    [Theory]
-    [InlineData(DenyForward, "", "inet local forward")]
-    [InlineData(DenyOutput, "", "inet local output")]
-    [InlineData(Ufw, "ufw allow out 4053; ufw default deny outgoing", "ip filter OUTPUT")]
-    public async Task Profile_that_blocks_the_readme_is_named_with_its_fix(
-        HostProfile profile,
-        string script,
-        string chain
-    )
+    [NatFact(needsIpvlan: false)]
+    public async Task Forward_chain_that_blocks_the_readme_is_named_with_its_fix()
     {
-        await Start(profile);
-        foreach (var host in Hosts)
-            await Administer(host, $"true; {script}");
+        const string Chain = "inet local forward";
+        await Start(DenyForward);
         var created = await H1.Ctl.Run("network create --subnet 10.7.0.0/24 -o nat=on other");
-        Assert.Matches($"firewall .{chain}. drops .* run '", created.Err.ReplaceLineEndings(" "));
+        Assert.Matches($"firewall .{Chain}. drops .* run '", created.Err.ReplaceLineEndings(" "));
         await H1.RemoveNetwork("other");
 
         var (web, db) = await Up();
-        if (profile == DenyForward) // Otherwise the host cannot reach the router either.
-            await H2.WaitForDoctor($"TCP from .* is dropped by the policy of chain {chain}");
+        await H2.WaitForDoctor($"TCP from .* is dropped by the policy of chain {Chain}");
         foreach (var host in Hosts)
         {
             await host.WaitForCondition("firewall");
@@ -58,7 +50,7 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
             await Administer(host, Command().Match(condition.Advice).Groups[1].Value);
         }
 
-        await AssertTraffic(web, db, isHostConfined: chain.EndsWith("output", StringComparison.OrdinalIgnoreCase));
+        await AssertTraffic(web, db);
     }
 
     public override Task DisposeAsync()
@@ -79,6 +71,7 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
             new(2)
             {
                 Profile = profile,
+                SkipReason = null,
                 Docker = new() { HasFirewall = true },
             },
             async () =>
@@ -115,12 +108,13 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
         }
     }
 
-    /// <param name="isHostConfined">Whether the host cannot reach the router, so that doctor skips that probe.</param>
-    private async Task AssertTraffic(string web, string db, bool isHostConfined = false)
+    private async Task AssertTraffic(string web, string db)
     {
         var address = await GetAddress(H2, "web");
         await Eventually.Holds(() => H2.Docker!.RunChecked("exec web ping -c 1 -W 5 db"), 20, Hosts);
         await AssertSeenAs(address, web, $"{await GetAddress(H1, "db")}:80");
+        if (!Options.Profile.HasFlag(DenyOutput))
+            await AssertSeenAs("10.0.0.1", H1.Namespace.Path, $"{address}:80");
         await AssertSeenAs("10.0.0.2", web, "10.0.0.254:80");
         Assert.Equal(Options.Profile.HasFlag(Vpn) ? "100.64.0.1" : "10.0.0.1", await Connect(db, $"{Internet}:80"));
         Assert.Equal("10.0.0.254", await Connect(_router.Path, "10.0.0.2:8080"));
@@ -129,7 +123,12 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
 
         var findings = (await H2.Ctl.Doctor()).Findings.Where(f => f.Check is "nat" or "nat-traffic" or "firewall");
         Assert.All(findings, f => Assert.Equal((f.Text, "ok"), (f.Text, f.Level)));
-        Assert.Equal(isHostConfined ? 1 : 2, findings.Count(f => f.Text.EndsWith(" works", StringComparison.Ordinal)));
+
+        // doctor skips the outbound probe if the host cannot reach the router itself.
+        Assert.Equal(
+            Options.Profile.HasFlag(DenyOutput) ? 1 : 2,
+            findings.Count(f => f.Text.EndsWith(" works", StringComparison.Ordinal))
+        );
         Assert.Equal(TimedOut, await direct);
     }
 

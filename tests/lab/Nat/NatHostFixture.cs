@@ -20,7 +20,7 @@ public sealed class NatHostFixture : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        if (NatFactAttribute.SkipReason is not null)
+        if (NatFactAttribute.NatSkipReason is not null)
             return;
         _underlay = await Underlay.Create(("host", ["192.168.1.250/24", "fd01::250/64"]));
         Router = await _underlay.AddRouter((null, "192.168.1.1/24"), (null, "fd01::1/64"));

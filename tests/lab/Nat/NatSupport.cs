@@ -18,6 +18,9 @@ public sealed class NatFactAttribute : FactAttribute
     /// <summary>The reason to skip tests that need both NAT and ipvlan, or null if they can run.</summary>
     public static string? SkipReason => Machine.SkipReason ?? Reason.Value;
 
+    /// <summary>The reason to skip tests that need only NAT, or null if they can run.</summary>
+    public static string? NatSkipReason => Reason.Value;
+
     private static string? Probe()
     {
         const string Rules = "table inet t { chain c { type nat hook postrouting priority 0; masquerade; }; }";
@@ -58,6 +61,17 @@ internal sealed class AddressEcho : IDisposable
             using var socket = Open(netns, protocol);
             Assert.Equal((server, protocol, expected), (server, protocol, await Query(socket, server)));
         }
+    }
+
+    /// <summary>Returns whether one datagram arrives, which needs no way back.</summary>
+    public static async Task<bool> Arrives(Netns client, Netns server, string address, string source = "::")
+    {
+        using Socket sender = Open(client.Path, ProtocolType.Udp),
+            receiver = Open(server.Path, ProtocolType.Udp);
+        sender.Bind(new IPEndPoint(IPAddress.Parse(source), 0));
+        receiver.Bind(new IPEndPoint(IPAddress.Parse(address), 0));
+        await sender.SendToAsync("?"u8.ToArray(), receiver.LocalEndPoint!);
+        return await Task.Run(() => receiver.Poll(Machine.ScaleTimeout(2), SelectMode.SelectRead));
     }
 
     /// <inheritdoc cref="Query"/>

@@ -20,11 +20,11 @@ public sealed class NatSystemdTests
         ipvlanctl network rm web_net
         while nft list table inet ipvland || ip link | grep ipvnat; do sleep 1; done
         iptables -P FORWARD DROP
-        ipvlanctl network create --subnet 10.8.0.0/24 -o parent=eth0 -o nat=full full_net
-        until iptables -S FORWARD | grep 10.8.0.0/24; do sleep 1; done
-        grep 1 /proc/sys/net/ipv4/conf/eth0/forwarding
+        ipvlanctl network create --subnet 10.8.0.0/24 -o parent=eth0 -o nat=on late_net
+        until iptables -S FORWARD | grep ipvnat; do sleep 1; done
+        grep -x 213 /proc/sys/net/ipv4/conf/eth0/forwarding
         iptables -P FORWARD ACCEPT
-        ipvlanctl network rm full_net
+        ipvlanctl network rm late_net
         """;
 
     [SystemdNatFact]

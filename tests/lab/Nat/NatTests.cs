@@ -19,18 +19,19 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
 
     private LabHost Host => fixture.Host;
 
-    [NatFact]
+    [NatFact(needsIpvlan: false)]
     public async Task Dual_stack_container_reaches_the_outside_and_serves_ports_until_it_is_uninstalled()
     {
         await OnHost(DockerRules);
         await fixture.TypeManual("endpoint join", script =>
-            script.Replace("-o nat=only", "--subnet fd09::/64 -o nat=on", StringComparison.Ordinal)
+            script.Replace("-o nat=on", "--subnet fd09::/64 -o nat=on", StringComparison.Ordinal)
         );
         var sibling = await Host.RunContainer("web_net --ip 10.9.0.20 --ip6 fd09::20");
         using (new AddressEcho(Web))
         {
             await AssertOutsideTraffic(Web, 8080);
             await AssertLocalTraffic(sibling.Namespace.Path);
+            await AssertGatewayChecksPackets(sibling.Namespace);
 
             await OnHost("nft flush ruleset");
             await Eventually.Holds(() => OnHost("nft list table inet ipvland"), 10, Host);
@@ -41,7 +42,9 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
         }
 
         await OnHost($"{Machine.BinDirectory}/ipvland uninstall --data {Host.Daemon.Data}");
-        Assert.Equal("", (await Host.Namespace.Run("nft", "list", "tables")).EnsureSuccess().Out);
+        await OnHost("! nft list ruleset | grep -E 'ipvland|ipvnat'");
+        Assert.Equal("0", await Host.Namespace.Sysctl("ipv4/conf/eth0/forwarding"));
+        Assert.Equal("0", await Host.Namespace.Sysctl("ipv6/conf/all/forwarding"));
         Assert.DoesNotContain("ipvnat", (await Host.Namespace.Run("ip", "link")).Out, StringComparison.Ordinal);
 
         await Host.Daemon.Start();
@@ -51,7 +54,7 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
         await Netns.Batch("netns del web");
     }
 
-    [NatFact]
+    [NatFact(needsIpvlan: false)]
     [Trait("run", "full")]
     public async Task UDP_client_that_keeps_sending_reaches_the_next_owner_of_a_port()
     {
@@ -68,25 +71,36 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
         }
     }
 
-    [NatFact]
-    [Trait("run", "full")]
-    public async Task VLAN_parent_uses_the_hosts_default_route_once_forwarding_is_on()
+    [NatFact(needsIpvlan: false)]
+    public async Task Operators_rules_and_the_option_select_the_outgoing_address()
     {
-        const string Dropped = "drops traffic from eth0 to 10.6.0.0/24";
-        await OnHost("iptables -P FORWARD DROP");
-        await Host.CreateNetwork("--subnet 10.6.0.0/24 --subnet fd06::/64 -o parent=eth0.20 -o nat=on vlan_net");
-        var container = await Host.RunContainer("vlan_net --publish 8020:80 --publish 8020:80/udp");
-        await Eventually.Holds(async () => Assert.Matches(Dropped, (await Host.Ctl.Run("status")).Out), 20, Host);
-        await OnHost("iptables -P FORWARD ACCEPT");
-        Assert.DoesNotMatch(Dropped, (await Host.Ctl.Run("doctor")).Out);
-        await fixture.TypeManual("ip_forward=1");
-        using (new AddressEcho(container.Namespace.Path))
-            await AssertOutsideTraffic(container.Namespace.Path, 8020);
+        const string Option = "com.docker.network.host_ipv4";
+        const string Exemption = "POSTROUTING -s 10.6.0.0/24 -m comment --comment 'the office' -j ACCEPT";
+        await Host.Namespace.Ip("addr add 192.168.1.25/24 dev eth0", "addr add 192.168.1.26/24 dev eth0");
+        await fixture.Router.Ip("route add 10.6.0.0/24 via 192.168.1.250");
+        await Host.CreateNetwork($"--subnet 10.6.0.0/24 -o nat=on -o {Option}=192.168.1.24,192.168.1.25 mail");
+        var mail = await Host.RunContainer("mail --ip 10.6.0.2");
+        await WaitUntilSeenAs("192.168.1.25");
 
-        await OnHost("sysctl -w net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0");
-        var doctor = (await Host.Ctl.Run("doctor --format json")).Out;
-        Assert.Contains("vlan_net receive no IPv4 replies", doctor, StringComparison.Ordinal);
-        Assert.Contains("vlan_net receive no IPv6 replies", doctor, StringComparison.Ordinal);
+        await OnHost("iptables -t nat -I POSTROUTING -s 10.6.0.0/24 -j SNAT --to-source 192.168.1.26");
+        await WaitUntilSeenAs("192.168.1.26");
+        await OnHost("iptables -t nat -D POSTROUTING 1", $"iptables -t nat -I {Exemption}");
+        await WaitUntilSeenAs("10.6.0.2");
+        await OnHost($"iptables -t nat -D {Exemption}");
+        await WaitUntilSeenAs("192.168.1.25");
+
+        await Host.Ctl.RunChecked($"network update -o {Option}=192.168.1.24 -o nat_allow=spam mail");
+        await WaitUntilSeenAs("192.168.1.250");
+        await Host.WaitForDoctor($"(?s)network spam, which does not exist.*no address of {Option}=192.168.1.24");
+        await Host.RemoveContainer(mail);
+        await Host.RemoveNetwork("mail");
+
+        Task WaitUntilSeenAs(string address) =>
+            Eventually.Holds(
+                async () => Assert.Equal(address, await Connect(mail.Namespace.Path, "192.168.1.1:80")),
+                10,
+                Host
+            );
     }
 
     private async Task AssertOutsideTraffic(string container, int port)
@@ -100,16 +114,45 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
     private async Task AssertLocalTraffic(string sibling)
     {
         await AssertSeenAs("10.9.0.20", sibling, "10.9.0.2:80");
-        foreach (var client in new[] { Host.Namespace.Path, sibling, Web })
+        await AssertSeenAs("192.168.1.250", Host.Namespace.Path, "192.168.1.250:8080");
+        await AssertSeenAs("fd01::250", Host.Namespace.Path, "[fd01::250]:8080");
+        await AssertSeenAs("10.9.0.1", Host.Namespace.Path, "127.0.0.1:8080");
+        foreach (var client in new[] { sibling, Web })
         {
-            await AssertSeenAs("192.168.1.250", client, "192.168.1.250:8080");
-            await AssertSeenAs("fd01::250", client, "[fd01::250]:8080");
+            await AssertSeenAs("10.9.0.1", client, "192.168.1.250:8080");
+            await AssertSeenAs("10.9.0.1", client, "10.9.0.1:8080");
+            await AssertSeenAs("fd09::1", client, "[fd01::250]:8080");
         }
 
-        await AssertSeenAs("192.168.1.250", Host.Namespace.Path, "127.0.0.1:8080");
-        await AssertSeenAs("ConnectionRefused", Host.Namespace.Path, "[::1]:8080");
         using (new AddressEcho(Host.Namespace.Path))
+        {
             await AssertSeenAs("10.9.0.20", sibling, "192.168.1.250:80");
+            await AssertSeenAs("10.9.0.20", sibling, "10.9.0.1:80");
+            await AssertSeenAs("fd09::20", sibling, "[fd09::1]:80");
+        }
+    }
+
+    /// <summary>The host must not see a container's mark, foreign source address or loopback destination.</summary>
+    private async Task AssertGatewayChecksPackets(Netns container)
+    {
+        await OnHost(
+            "sysctl -qw net.ipv4.conf.all.rp_filter=2",
+            "nft 'table inet marks { chain c { type filter hook input priority 0; meta mark 7 drop; }; }'"
+        );
+        const string Setup = """
+            nft 'table inet marks { chain c { type filter hook output priority 0; meta mark set 7; }; }'
+            ip address add 192.168.1.99/32 dev eth0; ip address add fd01::99/128 dev eth0 nodad preferred_lft 0
+            sysctl -qw net.ipv4.conf.eth0.route_localnet=1; ip address flush dev lo; ip route add 127.0.0.1 via 10.9.0.1
+            """;
+        (await container.Run("sh", "-ec", Setup)).EnsureSuccess();
+        var arrived = await Task.WhenAll(
+            Arrives(container, Host.Namespace, "192.168.1.250"),
+            Arrives(container, Host.Namespace, "192.168.1.250", "192.168.1.99"),
+            Arrives(container, Host.Namespace, "fd01::250", "fd01::99"),
+            Arrives(container, Host.Namespace, "127.0.0.1")
+        );
+        Assert.Equal([true, false, false, false], arrived);
+        await OnHost("sysctl -qw net.ipv4.conf.all.rp_filter=1", "nft delete table inet marks");
     }
 
     private async Task OnHost(params string[] commands) =>

@@ -86,6 +86,9 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
     /// <summary>The deliberate bugs to enable through IPVLAND_BREAK. See tests/faults/FaultInjection.cs.</summary>
     public string? InjectedBugs { get; set; }
 
+    /// <summary>The address of the host's system bus, or null for that of this machine.</summary>
+    public string? SystemBus { get; set; }
+
     /// <summary>
     /// A simulated boot ID, or null to use the kernel's. All test hosts share one kernel and /run/netns. With the same
     /// boot ID, a daemon on a cloned data directory would treat the original's containers as its own.
@@ -285,6 +288,8 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
             WorkingDirectory = _folder,
         };
         start.Environment["IPVLAND_CRASH_AT"] = CrashFile;
+        if (SystemBus is not null)
+            start.Environment["DBUS_SYSTEM_BUS_ADDRESS"] = SystemBus;
         if (InjectedBugs is not null)
             start.Environment["IPVLAND_BREAK"] = InjectedBugs;
 

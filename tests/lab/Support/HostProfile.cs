@@ -142,7 +142,8 @@ public sealed class HostSetup(Netns host, HostProfile profile) : IAsyncDisposabl
         Directory.Delete(_folder, recursive: true);
     }
 
-    private string Bus => $"unix:path={_folder}/bus";
+    /// <summary>The address of the message bus on which firewalld listens.</summary>
+    public string Bus => $"unix:path={_folder}/bus";
 
     private string ExportBus => $"export DBUS_SYSTEM_BUS_ADDRESS={Bus}";
 
@@ -173,7 +174,8 @@ public sealed class HostSetup(Netns host, HostProfile profile) : IAsyncDisposabl
         var log = $"{_folder}/log"; // Not /dev/null, which firewalld would make inaccessible to other users.
         Start("sh", "-c", $"{ExportBus}; exec firewalld --nofork --nopid --log-file {log} --system-config {_folder}");
         await Eventually.Holds(() => Run("firewall-cmd --state"), 20);
-        await Run($"firewall-cmd {string.Join(' ', Ports.Select(p => $"--add-port={p}"))}");
+        var ports = string.Join(' ', Ports.Select(p => $"--add-port={p}"));
+        await Run($"firewall-cmd --permanent {ports}; firewall-cmd --reload");
     }
 
     private Process Start(params string[] command)

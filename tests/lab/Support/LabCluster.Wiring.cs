@@ -184,6 +184,7 @@ public partial class LabCluster
             var host = LabHost.On(space, new($"h{index + 1}"));
             _machines.Add(host);
             _setups[host] = new(space, options.Profile);
+            host.Daemon.SystemBus = _setups[host].Bus;
             SetNumber(host, index + 1);
             host.Daemon.InjectedBugs = Machine.SkipReason is null ? null : "macvlan";
             (host.Daemon.BootId, host.Daemon.MachineId) = (Guid.NewGuid(), Guid.NewGuid());

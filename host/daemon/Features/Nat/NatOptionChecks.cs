@@ -1,0 +1,44 @@
+using IpvlanActors.Daemon.Health;
+using IpvlanActors.Domain.Nat;
+
+namespace IpvlanActors.Daemon.Features.Nat;
+
+/// <summary>Warns of NAT options that have no effect on a host with containers in the network.</summary>
+internal static class NatOptionChecks
+{
+    public static IEnumerable<HealthCondition> Check(HostView view, Func<ObservedKernel> observe)
+    {
+        var byName = view.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>().ToLookup(spec => spec.Name);
+        var used = view
+            .Networks.Values.Where(n => n is { Spec.HasNat: true, Holders.IsEmpty: false })
+            .Select(n => n.Spec!)
+            .OrderBy(spec => spec.Name, StringComparer.Ordinal);
+        var unusable =
+            from spec in used
+            from name in NatAllowOption.GetNames(spec)
+            let reason = FindObstacle(byName[name].FirstOrDefault())
+            where reason is not null
+            select CheckResult.Warning(
+                $"nat_allow of network {spec.Name} has no effect for network {name}, which {reason}",
+                $"Correct the list with 'ipvlanctl network update -o nat_allow=LIST {spec.Name}'."
+            );
+        var missing =
+            from spec in used
+            where HostIpv4Option.GetAll(spec).Any() && HostIpv4Option.Select(spec, observe()) is null
+            select CheckResult.Warning(
+                $"this host has no address of {HostIpv4Option.Option.Format(spec.Options)}, so the containers of "
+                    + $"network {spec.Name} send from that of the outgoing interface",
+                "Add one of this host's addresses to the option, separated by a comma."
+            );
+        return unusable.Concat(missing);
+    }
+
+    private static string? FindObstacle(NetworkSpec? allowed) =>
+        allowed switch
+        {
+            null => "does not exist",
+            { Internal: true } => "is internal",
+            { Subnets.IsEmpty: true } => "has no fixed subnet",
+            _ => null,
+        };
+}
