@@ -27,6 +27,8 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
     /// <summary>The conntrack state bits of established and related packets.</summary>
     private const uint Established = 2 | 4;
 
+    private const uint ForeignMark = 0x400000;
+
     private const byte IcmpRedirect = 5;
     private const byte Icmp6Redirect = 137;
     private const byte IcmpEchoRequest = 8;
@@ -137,10 +139,11 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
             new(NF_INET_PRE_ROUTING, -310)
         );
         chains["from_container"] = new([
-            _rule.FailsReversePath().Drop(),
             _rule.Address(Loopback4, isSource: false).Drop(), // The gateway has route_localnet.
             _rule.ClearPacketMark(),
+            _rule.FailsReversePath().Goto("foreign_source"),
         ]);
+        AddForeignSources();
 
         // A container that obeyed a redirect would try to reach its sibling directly, which a private link prevents.
         chains["redirects"] = new(
@@ -163,6 +166,30 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
         chains["mark_translated"] = new([
             _rule.Direction(IP_CT_DIR_ORIGINAL).AddPacketMark(PolicyRule.TranslatedMark),
             IsTranslated().AddPacketMark(PolicyRule.TranslatedMark),
+        ]);
+    }
+
+    /// <summary>
+    /// Drops packets whose source does not belong to their gateway. The exception is a container in two networks, which
+    /// replies to other machines through its default route, also from its other address. Only conntrack can identify
+    /// such a reply, so the candidates get a mark for a later chain.
+    /// </summary>
+    private void AddForeignSources()
+    {
+        var chains = _table.Chains;
+        chains["foreign_source"] = new([
+            .. ForFamilies(f => [_rule.In(f, Source, Nat).NotIn(f, Destination, Routed).AddPacketMark(ForeignMark)]),
+            _rule.HasPacketMark(ForeignMark).Accept(),
+            _rule.Drop(),
+        ]);
+        chains["tracked"] = new(
+            [_rule.HasPacketMark(ForeignMark).Meta(NFT_META_IIFNAME, GatewayPrefix).Goto("direct_replies")],
+            new(NF_INET_PRE_ROUTING, -199)
+        );
+        chains["direct_replies"] = new([
+            IsTranslated().Drop(),
+            _rule.Direction(IP_CT_DIR_REPLY).Accept(),
+            _rule.Drop(),
         ]);
     }
 
@@ -249,6 +276,8 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
     /// <summary>Drops the other packets that the host would forward only because of ipvland.</summary>
     private IEnumerable<NftRule> LimitTransit()
     {
+        // Docker may start while the daemon is stopped, and its published ports must work then.
+        yield return IsTranslated().Accept();
         foreach (var bridge in links.Bridges)
             yield return _rule.Link(NFT_META_IIFNAME, bridge).Link(NFT_META_OIFNAME, bridge).Accept();
         foreach (var link in links.Ipv4)
