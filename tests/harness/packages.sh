@@ -44,7 +44,9 @@ install_debian_packages() {
     required+=(gcc:cc libc6-dev:/usr/include/stdio.h zlib1g-dev:/usr/include/zlib.h)
   ! selected "${ROOT_SUITES[@]}" ||
     required+=(iproute2:ip iputils-ping:ping procps:ps util-linux:nsenter jq:jq patchelf:patchelf)
-  ! selected lab nat traffic mutations e2e runtimes || required+=(mmdebstrap:mmdebstrap)
+  ! selected lab nat traffic oracle mutations e2e runtimes || required+=(mmdebstrap:mmdebstrap)
+  ! selected oracle || required+=(python3:/usr/bin/python3 busybox-static:/usr/bin/busybox
+    iptables:/usr/sbin/iptables nftables:/usr/sbin/nft)
   ! selected lab traffic mutations || optional+=("${NAT_PACKAGES[@]}" iptables:/usr/sbin/iptables)
   ! selected e2e runtimes install || required+=(dpkg-dev:dpkg-deb help2man:help2man binutils:readelf)
   ! selected install || required+=(rpm:rpmbuild)

@@ -2,6 +2,7 @@
 # shellcheck shell=bash disable=SC2153 # lab.sh defines LAB_PROGRAM
 
 GENERATED_MINUTES=5
+ORACLE_SEEDS=1-5
 UNIT_PROGRAM=tests/unit/bin/Release/net10.0/IpvlanActors.Tests.Unit.dll
 WEB_PROGRAM=tests/web/bin/Release/net10.0/IpvlanActors.Tests.Web.dll
 
@@ -25,6 +26,12 @@ can_fail_hosts() {
   can_create_links "$1" || return
   { [ -e /dev/loop-control ] && unshare --net /usr/sbin/nft add table netdev probe 2> /dev/null; } ||
     { skip_suite "$1" "needs a kernel with loop devices and the netdev family of nftables"; false; }
+}
+
+can_run_docker() {
+  can_create_links "$1" || return
+  unshare --net sh -c 'ip link add br0 type bridge && /usr/sbin/ip6tables -t nat -A POSTROUTING -j MASQUERADE' \
+    2> /dev/null || { skip_suite "$1" "needs a kernel with bridges and NAT"; false; }
 }
 
 can_mount_overlay() {
@@ -95,6 +102,22 @@ phase_profiles-slow() {
 phase_lab() {
   ! is_tier || set -- --without Enrolment.AgentTests --without Probe_suggests_modprobe
   run_lab lab "$@"
+}
+
+# run_oracle PHASE ARGUMENT...
+run_oracle() {
+  can_run_docker "$1" || return 0
+  need_docker_programs
+  run_suite "$1" 1 tests/oracle/run --logs "out/$1" "${@:2}"
+}
+
+# shellcheck disable=SC2120 # only 'tests/run oracle' passes seeds
+phase_oracle() { run_oracle oracle "${@:-$ORACLE_SEEDS}"; }
+
+# Runs the same 100 seeds, and 100 that differ every day.
+phase_oracle-seeds() {
+  local seed=${IPVLAND_SEED:-$((EPOCHSECONDS / 86400 % 20000 * 100))}
+  run_oracle oracle-seeds --selftest 1-100 "$seed-$((seed + 99))"
 }
 
 # Only real packets show that a rule is late.

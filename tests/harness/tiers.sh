@@ -3,19 +3,20 @@
 
 # Each phase names the native build in out/bin that it needs: none, with fault injection, or as it is shipped.
 CI_PHASES=({format,lint,analyzers,cluster,web,sample}:none
-  {binaries,install,missing-modules,control,kubernetes,agents,profiles,lab,e2e,upgrade}:faults)
+  {binaries,install,missing-modules,control,oracle,kubernetes,agents,profiles,lab,e2e,upgrade}:faults)
 NIGHTLY_PHASES=({lint-selftest,audit-selftest,unit-slow,unit-seeds,web-slow,guards}:none
-  {native,lab-slow,profiles-slow,upgrade-slow,kubernetes-slow,control-seeds,traffic-seeds,mutations,runtimes}:faults)
+  {native,lab-slow,profiles-slow,upgrade-slow,kubernetes-slow,control-seeds,traffic-seeds,mutations,runtimes}:faults
+  oracle-seeds:faults)
 RELEASE_PHASES=(release:none
   {docker-20,nat,load-soak,sample-cluster}:faults
   {docker-long,package,power-cut,compose,upgrade-compose,image,daemonset,services,arm64}:shipped)
 
-ROOT_SUITES=(install lab nat e2e upgrade kubernetes runtimes control traffic mutations guards)
+ROOT_SUITES=(install lab nat e2e upgrade kubernetes runtimes control traffic oracle mutations guards)
 
 # select_tier TIER: sets PHASES, ordered so that each build is compiled once, and SUITES, whose packages they need.
 select_tier() {
   local all=() build entry
-  SUITES=(format lint cluster web sample native install control kubernetes lab e2e upgrade)
+  SUITES=(format lint cluster web sample native install control oracle kubernetes lab e2e upgrade)
   case $1 in
     default) SUITES=(unit smoke) ;;
     quick) SUITES=(format lint unit cluster web) ;;
@@ -151,6 +152,8 @@ run_ci() {
   phase_agents
   phase_profiles
   [ -z "${JOBS[kubernetes]:-}" ] || collect_suite kubernetes
+  # shellcheck disable=SC2119 # it has default seeds
+  phase_oracle
   phase_lab
   lab_kernel_has_nat || phase_nat
 }

@@ -58,7 +58,18 @@ def _is_banned_port(d: Difference) -> bool:
     return "ban-port" in d.topology.rules and (probe.protocol, probe.family, probe.port) == ("tcp", 4, PRIVATE_PORT)
 
 
+def _reverse_name_is_full(d: Difference) -> bool:
+    return d.probe.protocol == "PTR" and d.actual.server == f"{d.expected.server}.ipvland.internal"
+
+
+def _ipv6_loopback_is_refused(d: Difference) -> bool:
+    return ((d.probe.target, d.probe.family) == ("loopback", 6) and not d.actual.server
+            and any(d.topology.networks[name].ipv6 for name in d.topology.containers[d.server].networks))
+
+
 FROM_BRIDGE: Rules = {
+    "reverse names": _reverse_name_is_full,
+    "ports on ::1": _ipv6_loopback_is_refused,
     "routed clients of a published container port": _old_docker_admits_routed_clients,
     "UDP replies through a published port": _proxy_loses_udp_replies,
     "firewall between siblings": _siblings_skip_the_firewall,
@@ -78,8 +89,13 @@ def _source_is_a_host(d: Difference) -> bool:
 
 
 def _firewall_sees_other_hosts(d: Difference) -> bool:
-    return d.crosses_hosts and not d.actual.server and (
-        _is_banned_port(d) or ("only-lan-on-eth0" in d.topology.rules and d.probe.family == 4))
+    if not d.crosses_hosts or d.probe.family != 4:
+        return False
+    if not d.actual.server and (_is_banned_port(d) or "only-lan-on-eth0" in d.topology.rules):
+        return True
+    # A container in two networks replies to another host through its default route.
+    return ("strict-paths" in d.topology.rules and d.probe.client == "host" and not d.actual.replied
+            and len(d.topology.containers[d.server].networks) > 1)
 
 
 BETWEEN_HOSTS: Rules = {

@@ -37,7 +37,7 @@ containerd --config /run/cd.toml --root /run/containerd-data --log-level warn &
 dockerd --config-file /run/daemon.json &
 if [ $# != 0 ]; then
   echo "$IPVLAND_SETTINGS" > /run/ipvland.conf
-  "$@" --config /run/ipvland.conf --data /run/ipvland-data --socket /run/ipvland.sock &
+  "$@" --config /run/ipvland.conf --socket /run/ipvland.sock &
 fi
 read -r _
 """
@@ -61,14 +61,15 @@ class Host:
         self.second_address = f"192.0.2.{100 + number}"
         self.log = logs / f"{self.namespace}.log"
 
-    def boot(self, docker_settings: dict[str, Any], daemon: Path | None, settings: dict[str, Any]) -> None:
+    def boot(self, docker_settings: dict[str, Any], daemon: list[str], settings: dict[str, Any]) -> None:
+        """Starts ipvland with its settings too, unless its command line is empty."""
         variables = [f"DNS_SERVER={OUTSIDE['lan'][4]}",
                      f"DOCKER_SETTINGS={json.dumps(DOCKER_SETTINGS | docker_settings)}",
                      f"IPVLAND_SETTINGS={''.join(f'ipvland.{k} = {json.dumps(v)},' for k, v in settings.items())}"]
         with inside(self.namespace), self.log.open("wb") as log:
             self._process = subprocess.Popen(
-                ["unshare", "--pid", "--fork", "--mount-proc", "env", *variables, "bash", "-ec", BOOT, "boot",
-                 *([daemon] if daemon else [])], stdin=subprocess.PIPE, stdout=log, stderr=log)
+                ["unshare", "--pid", "--fork", "--mount-proc", "env", *variables, "bash", "-ec", BOOT, "boot", *daemon],
+                stdin=subprocess.PIPE, stdout=log, stderr=log)
         self.root = Path(f"/proc/{self._process.pid}/root")
         self.wait_for("dockerd", lambda: self.docker("GET", "/version"))
         image = io.BytesIO()
@@ -80,16 +81,16 @@ class Host:
         if hasattr(self, "_process"):
             self._process.communicate()
 
-    def wait_for(self, subject: str, is_ready: Callable[[], Any]) -> None:
-        deadline = time.monotonic() + TIMEOUT_S
+    def wait_for(self, subject: str, is_ready: Callable[[], Any], seconds: float = TIMEOUT_S) -> None:
+        deadline = time.monotonic() + seconds
         while time.monotonic() < deadline and self._process.poll() is None:
             try:
                 if is_ready():
                     return
             except RequestFailed:
                 pass
-            time.sleep(0.2)
-        raise RuntimeError(f"{subject} is not ready on {self.namespace}:\n{self.log.read_text()[-3000:]}")
+            time.sleep(0.1)
+        raise RequestFailed(f"{subject} is not ready on {self.namespace}:\n{self.log.read_text()[-3000:]}")
 
     def run(self, script: str) -> str:
         with inside(self.namespace):

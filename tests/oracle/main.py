@@ -1,7 +1,9 @@
 """Compares who reaches whom on Docker's bridges, on one ipvland host and on three."""
 import argparse
 import os
+import shutil
 import sys
+import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable
@@ -11,21 +13,16 @@ import selftest
 from differences import BETWEEN_HOSTS, FROM_BRIDGE, Difference, Rules
 from machines import RequestFailed
 from probes import Probe, list_names, list_probes
-from sites import IpvlandSite, Site, concurrently
+from sites import SETTLE_S, IpvlandSite, Site, concurrently
 from topology import HOSTS, Topology, generate
 from traffic import Result, run_probes
 
-# The manual allows a change 10 s to reach every host.
-SETTLE_S = 10
-
-Results = dict[Site, dict[Probe, Result]]
-
 
 class Oracle:
-    def __init__(self, programs: Path, logs: Path) -> None:
+    def __init__(self, programs: Path, logs: Path, data: Path) -> None:
         self.bridge = Site("bridge", 1, logs)
-        self.single = IpvlandSite("single", 1, logs, programs / "ipvland")
-        self.spread = IpvlandSite("spread", HOSTS, logs, programs / "ipvland")
+        self.single = IpvlandSite("single", 1, logs, programs / "ipvland", data)
+        self.spread = IpvlandSite("spread", HOSTS, logs, programs / "ipvland", data)
         self.sites: list[Site] = [self.bridge, self.single, self.spread]
         self.totals: Counter[str] = Counter()
 
@@ -47,36 +44,58 @@ class Oracle:
             concurrently(lambda site: site.clear(), self.sites)
 
     def _compare(self, sites: list[Site], topology: Topology, names: list[str]) -> list[str]:
-        """Repeats the probes while routes and names spread. A connection that has arrived once always counts."""
-        probes, deadline = list_probes(topology, names), time.monotonic() + SETTLE_S
-        results: Results = {site: dict.fromkeys(probes, Result()) for site in sites}
-        while True:
-            is_last = time.monotonic() > deadline
-            pending = {site: [probe for probe in probes if not results[site][probe].replied] for site in sites}
-            for site, found in run_probes(pending).items():
-                results[site].update((probe, result) for probe, result in found.items() if result.server)
-            self.totals["rounds"] += 1
-            accepted: Counter[str] = Counter()
-            failures = [failure for pair, rules in zip(zip(sites, sites[1:]), (FROM_BRIDGE, BETWEEN_HOSTS))
-                        for failure in self._list_failures(topology, results, pair, rules, accepted)]
-            if not failures or is_last:
-                break
-        self.totals.update(accepted, probes=len(probes))
-        self.totals["connected on bridges"] += sum(result.replied for result in results[self.bridge].values())
-        return failures and [problem for site in sites for problem in site.describe_problems()] + failures
+        """Repeats the differing probes while routes and names spread, and then all of them once more."""
+        probes = list_probes(topology, names)
+        comparison = Comparison(sites, topology, probes)
+        comparison.run(probes)
+        if comparison.failures:
+            self.totals["comparisons that were repeated"] += 1
+            deadline = time.monotonic() + SETTLE_S
+            comparison.repeat_failures(deadline)
+            if not comparison.failures:
+                comparison.run(probes)
+                comparison.repeat_failures(deadline)
+        self.totals.update(comparison.accepted, probes=len(probes), connections=comparison.count_connections())
+        problems = [problem for site in sites for problem in site.describe_problems()] if comparison.failures else []
+        return problems + [line for lines in comparison.failures.values() for line in lines]
 
-    @staticmethod
-    def _list_failures(topology: Topology, results: Results, pair: tuple[Site, Site], rules: Rules,
-                       accepted: Counter[str]) -> list[str]:
-        (reference, site), failures = pair, []
-        for probe, expected in results[reference].items():
-            if (actual := results[site][probe]) != expected:
-                difference = Difference(topology, probe, expected, actual)
-                if reason := next((name for name, applies in rules.items() if applies(difference)), None):
-                    accepted[f"accepted: {reason}"] += 1
-                else:
-                    failures.append(f"{probe}: {reference.name}: {expected}; {site.name}: {actual}")
-        return failures
+
+class Comparison:
+    """Compares each site with the one before it. A connection that has arrived once always counts."""
+
+    def __init__(self, sites: list[Site], topology: Topology, probes: list[Probe]) -> None:
+        self._sites, self._topology = sites, topology
+        self._results = {site: dict.fromkeys(probes, Result()) for site in sites}
+        self.failures: dict[Probe, list[str]] = {}
+        self.accepted: Counter[str] = Counter()
+
+    def run(self, probes: list[Probe]) -> None:
+        pending = {site: [probe for probe in probes if not self._results[site][probe].replied] for site in self._sites}
+        for site, found in run_probes(pending).items():
+            self._results[site].update((probe, result) for probe, result in found.items() if result.server)
+        self.failures, self.accepted = {}, Counter()
+        for reference, site, rules in zip(self._sites, self._sites[1:], (FROM_BRIDGE, BETWEEN_HOSTS)):
+            self._evaluate(reference, site, rules)
+
+    def repeat_failures(self, deadline: float) -> None:
+        is_late = False
+        while self.failures and not is_late:
+            is_late = time.monotonic() > deadline
+            self.run(list(self.failures))
+
+    def count_connections(self) -> int:
+        return sum(result.replied for result in self._results[self._sites[0]].values())
+
+    def _evaluate(self, reference: Site, site: Site, rules: Rules) -> None:
+        for probe, expected in self._results[reference].items():
+            if (actual := self._results[site][probe]) == expected:
+                continue
+            difference = Difference(self._topology, probe, expected, actual)
+            if reason := next((name for name, applies in rules.items() if applies(difference)), None):
+                self.accepted[f"accepted: {reason}"] += 1
+            else:
+                line = f"{probe}: {reference.name}: {expected}; {site.name}: {actual}"
+                self.failures.setdefault(probe, []).append(line)
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -110,7 +129,8 @@ def run_test(argument: str, topology: Topology, list_failures: Callable[[], list
 def main() -> int:
     options = parse_arguments()
     options.logs.mkdir(parents=True, exist_ok=True)
-    oracle = Oracle(Path(os.environ.get("IPVLAND_BIN", "out/bin")).resolve(), options.logs.resolve())
+    data = Path(tempfile.mkdtemp(prefix="ipvland-oracle-", dir="/var/tmp"))  # the daemon reports data on a tmpfs
+    oracle = Oracle(Path(os.environ.get("IPVLAND_BIN", "out/bin")).resolve(), options.logs, data)
     outcomes = []
     try:
         concurrently(lambda site: site.boot(), oracle.sites)
@@ -122,6 +142,7 @@ def main() -> int:
             outcomes.append(run_test(str(topology.seed), topology, lambda: oracle.check(topology), options.lines))
     finally:
         concurrently(lambda host: host.power_off(), [host for site in oracle.sites for host in site.hosts])
+        shutil.rmtree(data)
     print(*(f"{count:>9} {name}" for name, count in sorted(oracle.totals.items())), sep="\n")
     print(f"{outcomes.count(True)} passed, {outcomes.count(False)} failed, 0 skipped")
     return 0 if all(outcomes) else 1

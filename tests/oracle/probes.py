@@ -33,8 +33,9 @@ class Probe(NamedTuple):
 
 def list_probes(topology: Topology, names: list[str]) -> list[Probe]:
     """Takes the names to query, so that those of a removed container are included."""
-    return [*_list_direct(topology), *_list_published(topology), *_list_multicast(topology),
-            *_list_queries(topology, names)]
+    probes = [*_list_direct(topology), *_list_published(topology), *_list_multicast(topology),
+              *_list_queries(topology, names)]
+    return [probe for probe in probes if not _needs_vpn_on_another_host(topology, probe)]
 
 
 def list_names(topology: Topology) -> list[str]:
@@ -43,6 +44,12 @@ def list_names(topology: Topology) -> list[str]:
         own = [container.name, *filter(None, [container.alias])]
         names.update(own, (f"{name}.{network}" for name in own for network in container.networks))
     return sorted(names)
+
+
+def _needs_vpn_on_another_host(topology: Topology, probe: Probe) -> bool:
+    """Only h1 has a link to 'vpn'."""
+    container = probe.client if probe.target == "vpn" else probe.publisher if probe.client == "vpn" else ""
+    return bool(container) and topology.containers[container].host != 1
 
 
 def _list_endpoints(topology: Topology) -> list[tuple[str, int]]:

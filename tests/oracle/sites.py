@@ -1,6 +1,5 @@
 """Builds a topology with Docker's API, on bridges or on ipvland. The machines of all sites have the same addresses."""
 import json
-import shutil
 import subprocess
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
@@ -14,6 +13,8 @@ from machines import IMAGE, OUTSIDE, SECOND_LINK, Host, create_lan
 from topology import PUBLISHED_PORT, Container, Network, Topology
 
 T = TypeVar("T")
+# The manual allows a change 10 s to reach every host.
+SETTLE_S = 10
 # Docker 27 made this the default.
 IPV6_FIREWALL = {"ip6tables": True, "experimental": True}
 
@@ -71,7 +72,7 @@ class Site:
         return []
 
     def _boot_host(self, host: Host) -> None:
-        host.boot(IPV6_FIREWALL, None, {})
+        host.boot(IPV6_FIREWALL, [], {})
         host.run("echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad")  # saves a second for each new bridge
 
     def _define(self, network: Network) -> dict[str, Any]:
@@ -81,7 +82,8 @@ class Site:
             ranges.append({"Subnet": f"10.{number}.{16 * index}.0/{network.prefix_length}"})
         if network.ipv6:
             ranges.append({"Subnet": f"fd00:{number}:{index}::/64"})
-        options = {"com.docker.network.host_ipv4": self.hosts[0].second_address} if network.host_ipv4 else {}
+        outgoing = ",".join(host.second_address for host in self.hosts)
+        options = {"com.docker.network.host_ipv4": outgoing} if network.host_ipv4 else {}
         return {"Name": network.name, "Internal": network.internal, "EnableIPv6": network.ipv6,
                 "IPAM": {"Config": ranges}, "Options": options}
 
@@ -160,16 +162,13 @@ class Site:
 class IpvlandSite(Site):
     """A standalone host or a cluster, whose networks are ipvland's."""
 
-    def __init__(self, name: str, host_count: int, logs: Path, daemon: Path) -> None:
+    def __init__(self, name: str, host_count: int, logs: Path, daemon: Path, data: Path) -> None:
         super().__init__(name, host_count, logs)
-        self._daemon = daemon
-        # The hosts cannot see the test's /run.
-        self._certificates = logs / f"{name}-certificates"
+        self._daemon, self._data, self._certificates = daemon, data, data / "certificates"
 
     def boot(self) -> None:
         is_cluster = len(self.hosts) > 1
         if is_cluster:
-            shutil.rmtree(self._certificates, ignore_errors=True)
             subprocess.run([self._daemon, "certs", "--out", self._certificates, *(host.name for host in self.hosts)],
                            stdout=subprocess.DEVNULL, check=True)
         super().boot()
@@ -193,7 +192,13 @@ class IpvlandSite(Site):
                 "cluster.registry": host is self.hosts[0], "security.tls.ca": f"{self._certificates}/ca.pem",
                 "security.tls.certificate": f"{self._certificates}/{host.name}.pem",
                 "security.tls.key": f"{self._certificates}/{host.name}.key"}
-        host.boot({} if host.name == "h3" else IPV6_FIREWALL, self._daemon, settings)
+        command = [str(self._daemon), "--data", str(self._data / host.namespace)]
+        host.boot({} if host.name == "h3" else IPV6_FIREWALL, command, settings)
+
+    def _apply_rules(self, host: Host) -> None:
+        super()._apply_rules(host)
+        if "exempt" in self.topology.rules:  # ipvland follows such a rule only once it has added a marking copy
+            host.wait_for("the exemption", lambda: "MARK" in host.run("iptables -t nat -S POSTROUTING"), SETTLE_S)
 
     def _define(self, network: Network) -> dict[str, Any]:
         definition = super()._define(network)
