@@ -195,7 +195,7 @@ public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLife
         await cluster.H1.Ctl.RunChecked($"trace {client.Addresses[1]} {server.Addresses[1]}");
         await Nft(server.Namespace, "add rule inet own in drop");
         var trace = await cluster.H1.Ctl.Run($"trace {client.Addresses[0]} {server.Addresses[0]}");
-        Assert.Contains("a firewall in one of the containers", trace.Out, StringComparison.Ordinal);
+        Assert.Matches("do not reach .*: a firewall", trace.Out);
     }
 
     [NatFact]
