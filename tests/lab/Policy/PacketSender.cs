@@ -19,8 +19,9 @@ internal sealed class PacketSender(string link) : IDisposable
         .GetIPv4Properties()
         .Index;
 
-    /// <summary>Sends a broadcast frame. A frame that the link's filter drops is no error.</summary>
-    public void Send(IPAddress source, IPAddress destination, byte port)
+    /// <summary>Sends one frame. A frame that the link's filter drops is no error.</summary>
+    /// <param name="mac">The receiver. The default is a broadcast, which a host does not forward.</param>
+    public void Send(IPAddress source, IPAddress destination, byte port, string mac = "ff:ff:ff:ff:ff:ff")
     {
         byte[] header =
         [
@@ -40,7 +41,8 @@ internal sealed class PacketSender(string link) : IDisposable
             .. destination.GetAddressBytes(),
         ];
         BinaryPrimitives.WriteUInt16BigEndian(header.AsSpan(10), InternetChecksum.Compute(header));
-        byte[] frame = [255, 255, 255, 255, 255, 255, 2, 0, 0, 0, 0, 1, 8, 0, .. header, 0, 9, 0, port, 0, 9, 0, 0, 0];
+        var receiver = PhysicalAddress.Parse(mac).GetAddressBytes();
+        byte[] frame = [.. receiver, 2, 0, 0, 0, 0, 1, 8, 0, .. header, 0, 9, 0, port, 0, 9, 0, 0, 0];
 
         // struct sockaddr_ll: the protocol, then the index.
         var address = new SocketAddress(AddressFamily.Packet, 20) { [2] = 8 };
