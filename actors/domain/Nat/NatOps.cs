@@ -8,7 +8,7 @@ public interface INatKernel
     /// <summary>Reads the table, which <see cref="IKernel.Observe"/> omits because that would load nftables.</summary>
     /// <returns>
     /// The rules that this instance last applied, <see cref="NatRules.Unknown"/> with the installed hosts if the
-    /// table has other contents, or null if it does not exist or nftables is unavailable.
+    /// table has other contents or only its forwarding remains, or null if neither exists or nftables is unavailable.
     /// </returns>
     NatRules? ReadNat();
 

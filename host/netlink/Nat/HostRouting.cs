@@ -89,6 +89,11 @@ internal sealed partial class HostRouting(NetlinkConnection connection)
             && (rules.Parents.Contains(link.Name) || !RuntimeName().IsMatch(link.Name.Value));
     }
 
+    public bool HasOwnSettings() =>
+        connection.UseSysctls(sysctls =>
+            sysctls.Read(Ipv6) == Ours || ListLinks().Exists(link => sysctls.ReadForwarding(link.Name) == Ours)
+        );
+
     public bool IsEnabled(TransitLinks own) =>
         connection.UseSysctls(sysctls =>
             own.Ipv4.All(link => sysctls.ReadForwarding(link) != Off) && (!own.HasIpv6 || sysctls.Read(Ipv6) != Off)

@@ -151,12 +151,9 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
 
         if (_written is { } intact)
             _sockets.Set(intact.Rules); // Another program may have given up a port.
-        return handle is null
-            ? null
-            : _written?.Rules
-                ?? NatRules.Unknown with
-                {
-                    Hosts = NatLayout.GetHosts(new NftReader(socket, NfTables.NFPROTO_INET, NatRules.Table).Read()),
-                };
+        if (handle is null)
+            return _routing.HasOwnSettings() ? NatRules.Unknown : null;
+        var reader = new NftReader(socket, NfTables.NFPROTO_INET, NatRules.Table);
+        return _written?.Rules ?? NatRules.Unknown with { Hosts = NatLayout.GetHosts(reader.Read()) };
     }
 }

@@ -260,7 +260,7 @@ public sealed class NatNodeTests : IAsyncLifetime
         if (sharesParent)
             await _node.Create("shop", "10.8.0.0/24", NatOptions);
         var refusal = await _node.AssertRefused(new UpdateNetworkCommand("web", new() { RemoveOptions = ["nat"] }));
-        Assert.Contains("unless you add '-o ipvlan_mode=l3s'", refusal.Text, StringComparison.Ordinal);
+        Assert.Contains("unless you add '-o ipvlan_mode=l3'", refusal.Text, StringComparison.Ordinal);
     }
 
     private JoinEndpointCommand Join(string container, params string[] ports)
