@@ -44,7 +44,8 @@ internal sealed class FirewalldZone(NetlinkConnection connection)
     /// <summary>Keeps a definition that exists.</summary>
     private KernelFault? Define(string kind, string name, string definition)
     {
-        var file = Path.GetTempFileName();
+        var folder = Directory.CreateTempSubdirectory("ipvland-");
+        var file = Path.Combine(folder.FullName, $"{name}.xml"); // firewall-cmd requires this suffix.
         try
         {
             File.WriteAllText(file, definition);
@@ -53,7 +54,7 @@ internal sealed class FirewalldZone(NetlinkConnection connection)
         }
         finally
         {
-            File.Delete(file);
+            folder.Delete(recursive: true);
         }
     }
 
