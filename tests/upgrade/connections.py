@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 
-TIMEOUT = 30
+TIMEOUT = 180  # a pause can include a restart of the daemon
 INTERVAL = 0.1
 TOTAL_RETRANSMISSIONS = struct.Struct("100xI")  # in struct tcp_info
 

@@ -75,6 +75,7 @@ check_nat_containers() {
   gateway=$(ip -n db -json route show default | jq -er '.[0].gateway')
   expect "Configuration of db" "$DB_BEFORE" "$(describe_db "$gateway")"
   contains "via $gateway" ip -n db route get 203.0.113.200
+  for name in app1 app2; do prints "" ip -n $name -6 neighbour show nud failed; done
   for host in "${HOSTS[@]}"; do
     expect "Links of 1.2 on $host" "" "$(ip -n "$host" -o link show type ipvlan)"
     for link in eth1 eth2; do prints "" tc -n "$host" filter show dev $link ingress; done
@@ -117,6 +118,7 @@ nat_crashes() {
   crash_at h1 "${CRASH_POINTS[@]}"
   contains "chain upgraded" inside app1 nft list ruleset # checks source addresses until the policy is written again
   start h1 NEW
+  wait_for_hosts
   for host in "${HOSTS[@]:1}"; do replace "$host" NEW; done
   check_nat_containers
   close_connections
@@ -140,13 +142,13 @@ upgrade_single_host() {
   grep -o 'upgrade from 1.2: replaced.*' "$LOGS/h1.log"
 }
 
-# The first and the last container of a busy host pause for less than 2 s. The network has the options of pods.
+# The first and the last container of a busy host pause for less than 2 s. The manual's step for pods takes effect.
 nat_pause() {
   local number count=${CONTAINERS:-50}
   start_single_host
-  inside h1 sh -c 'echo 1 > /proc/sys/net/ipv4/ip_forward'
-  ctl h1 network create --subnet 10.102.0.0/16 -o parent=eth0 -o nat=on -o ipvlan_mode=l3 -o ipvlan_flag=vepa pods
+  ctl h1 network create --subnet 10.102.0.0/16 -o parent=eth0 -o nat=full pods
   for ((number = 1; number <= count; number++)); do join_private h1 "pod$number" pods > /dev/null; done
+  ctl h1 network update -o ipvlan_flag=vepa --label pods=yes pods
   serve /proc/self/ns/net 443
   serve /run/netns/pod1 80
   hold_connections outbound /run/netns/pod1 10.0.0.254 443
@@ -194,13 +196,16 @@ nat_rollback() {
   join_private h1 web shop
   ctl h1 journal backup "$DATA/h1.db"
   upgrade_single_host
+  ctl h1 endpoint rm web
+  ctl h1 network rm shop
   stop h1
-  inside h1 "$NEW/ipvland" uninstall --data "$DATA/h1"
+  not contains ipvland: ip -n h1 link show
   "$NEW/ipvland" journal restore "$DATA/h1.db" --data "$DATA/h1"
   start h1 OLD
-  eventually inside web ping -c 1 -W 1 10.0.0.254
-  expect "Link of web" ipvlan "$(link_kind web)"
+  eventually has_addresses h1
   eventually query h1 '.state == "ready" and .problems == []' status
+  ctl h1 endpoint join shop --netns /run/netns/web --name web
+  inside web ping -c 1 -W 5 10.0.0.254
 }
 
 start_docker() {

@@ -40,7 +40,7 @@ internal sealed class NatUpgrade : ReconcilerStep
     /// <summary>Runs before the journal is opened for writing, so that 1.2 can still start after a refusal.</summary>
     /// <exception cref="InvalidOperationException">The change would cut the containers off.</exception>
     public static async Task<NatUpgrade> Create(DaemonSettings settings, ILoggingAdapter log) =>
-        await UpgradeCheck.Run(settings) is { } refusal
+        await UpgradeCheck.Run(settings, isStart: true) is { } refusal
             ? throw new InvalidOperationException(refusal)
             : new(GetFile(settings), File.Exists(GetFile(settings)) || OldNatObjects.Exist(), log);
 

@@ -28,7 +28,10 @@ internal static class UpgradeCheck
                 try
                 {
                     var config = HoconFiles.Load(NodeCommand.FindConfigFile(), Environment.GetEnvironmentVariables());
-                    var refusal = await Run(DaemonSettings.Read(config, parsed.GetValue(data), socket: null));
+                    var refusal = await Run(
+                        DaemonSettings.Read(config, parsed.GetValue(data), socket: null),
+                        isStart: false
+                    );
                     return refusal is null ? 0 : throw new InvalidOperationException(refusal);
                 }
                 catch (Exception e) when (e is InvalidOperationException or IOException or ConfigException)
@@ -42,7 +45,8 @@ internal static class UpgradeCheck
     }
 
     /// <summary>Returns why the upgrade must not begin, or null. An upgrade that has begun must finish.</summary>
-    public static async Task<string?> Run(DaemonSettings settings)
+    /// <param name="isStart">Whether to configure firewalld and check the result. Otherwise it counts as open.</param>
+    public static async Task<string?> Run(DaemonSettings settings, bool isStart)
     {
         if (!OldNatObjects.Exist() || File.Exists(NatUpgrade.GetFile(settings)))
             return null;
@@ -52,8 +56,16 @@ internal static class UpgradeCheck
         view = view with { Networks = unaffected.Aggregate(view.Networks, (all, n) => all.Remove(n.Network)) };
         if (view.Networks.Values.FirstOrDefault() is not { } network)
             return null;
+        if (isStart)
+            OldNatObjects.AddFirewalldZone();
         var hasPeers = view.Host.Cluster is { Members.Length: > 1 };
-        var drops = await FirewallChecks.FindForwardDrops(view, hasPeers, FirewallChecks.ListRuleset, new("/"));
+        var drops = await FirewallChecks.FindForwardDrops(
+            view,
+            hasPeers,
+            FirewallChecks.ListRuleset,
+            new("/"),
+            isStart
+        );
         var reasons = string.Join(
             ' ',
             drops
@@ -63,7 +75,7 @@ internal static class UpgradeCheck
         );
         return reasons.Length == 0
             ? null
-            : $"the upgrade from 1.2 would cut off running containers, so nothing was changed. {reasons} Then restart "
+            : $"the upgrade from 1.2 would cut off running containers, so no link was changed. {reasons} Then restart "
                 + "ipvland.";
     }
 }

@@ -79,7 +79,7 @@ public sealed class LinkReplacer : IDisposable
             [
                 .. saved.Addresses.Select(CopyAddress),
                 (ref writer, sequence) => LinkRequests.Change(ref writer, sequence, saved.Index, new(Up: saved.IsUp)),
-                .. saved.IsUp ? GetRoutes(link) : [],
+                .. saved.IsUp ? GetGatewayEntries(link).Concat(GetRoutes(link)) : [],
             ];
             Check($"restore the addresses and routes of {slave.Name}", socket.Batch(requests));
             if (fault is not null)
@@ -189,6 +189,37 @@ public sealed class LinkReplacer : IDisposable
 
             writer.End();
         };
+
+    /// <summary>
+    /// The host's policy table of 1.2 drops a closed container's neighbour solicitations. After one failed resolution,
+    /// IPv6 avoids the gateway for up to a minute, so the container starts with an entry that outlasts that table.
+    /// </summary>
+    private static IEnumerable<Request> GetGatewayEntries(Replacement link) =>
+        link
+            .Slave.Addresses.Select(own => link.Network.FindSubnet(own.Address))
+            .OfType<SubnetSpec>()
+            .Select(PrivateLink.GetGateway)
+            .Select(
+                Request (gateway) =>
+                    (ref writer, sequence) =>
+                    {
+                        writer.Begin(Rtnetlink.RTM_NEWNEIGH, Nl.NLM_F_CREATE | Nl.NLM_F_REPLACE, sequence);
+                        writer.Header(
+                            new ndmsg
+                            {
+                                ndm_family = (byte)gateway.Family,
+                                ndm_ifindex = link.Saved.Index,
+                                ndm_state = Neigh.NUD_REACHABLE,
+                            }
+                        );
+                        writer.Address(Neigh.NDA_DST, gateway);
+                        writer.Bytes(
+                            Neigh.NDA_LLADDR,
+                            MacAddresses.ToBytes(PrivateLink.GetGatewayMac(link.Slave.Network))
+                        );
+                        writer.End();
+                    }
+            );
 
     /// <summary>
     /// Returns the routes that the private link needs, and then the saved ones. A container that had no default route

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Nat;
+using IpvlanActors.Netlink.Nat;
 using IpvlanActors.Netlink.Nftables;
 using IpvlanActors.Netlink.Traffic;
 using IpvlanActors.Netlink.Tunnels;
@@ -20,6 +21,15 @@ public static class OldNatObjects
     {
         using var socket = NetlinkSocket.Open();
         return KernelTables.Links(socket).Exists(l => l.Link.Alias == NatAlias);
+    }
+
+    /// <summary>Adds the zone that 1.2 did not need. That takes seconds, and so must precede the pause.</summary>
+    /// <exception cref="IOException">firewalld refused.</exception>
+    public static void AddFirewalldZone()
+    {
+        using var connection = new NetlinkConnection();
+        if (new FirewalldZone(connection).Add() is { } fault)
+            throw new NetlinkException(fault);
     }
 
     /// <summary>Returns the handle of NAT's nftables table, which changes when the table is replaced.</summary>
