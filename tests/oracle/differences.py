@@ -62,12 +62,27 @@ def _reverse_name_is_full(d: Difference) -> bool:
     return d.probe.protocol == "PTR" and d.actual.server == f"{d.expected.server}.ipvland.internal"
 
 
+def _first_network_by_name_answers(d: Difference) -> bool:
+    if d.probe.protocol not in ("A", "AAAA"):
+        return False
+    containers, name = d.topology.containers, d.probe.target
+    owners = {network: [f"{each.name}/{network}" for each in containers.values() if network in each.networks
+                        and (each.name == name or (each.alias, each.networks[0]) == (name, network))]
+              for network in containers[d.probe.client].networks}
+    networks = sorted(network for network in owners if owners[network])
+    if len(networks) < 2:
+        return False
+    has_records = d.probe.protocol == "A" or d.topology.networks[networks[0]].ipv6
+    return d.actual.server == (", ".join(owners[networks[0]]) if has_records else "no data")
+
+
 def _ipv6_loopback_is_refused(d: Difference) -> bool:
     return ((d.probe.target, d.probe.family) == ("loopback", 6) and not d.actual.server
             and any(d.topology.networks[name].ipv6 for name in d.topology.containers[d.server].networks))
 
 
 FROM_BRIDGE: Rules = {
+    "name in several networks": _first_network_by_name_answers,
     "reverse names": _reverse_name_is_full,
     "ports on ::1": _ipv6_loopback_is_refused,
     "routed clients of a published container port": _old_docker_admits_routed_clients,
