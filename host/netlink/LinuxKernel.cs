@@ -128,7 +128,6 @@ public sealed class LinuxKernel : IKernel
             Encryption = new EncryptionOps(_connection).Read(links),
             PrivateLinks = [.. new PrivateLinkOps(_connection, _links).Read(links, addresses)],
             GatewayNeighbours = [.. _gatewayNeighbours.Read(links)],
-            Hairpins = [.. HairpinOps.Read(_connection.Host, links)],
             Rules = [.. RuleMessages.ReadAll(_connection.Host)],
             ForeignRoutes =
             [
@@ -287,9 +286,9 @@ public sealed class LinuxKernel : IKernel
         op switch
         {
             CreateDummy or CreateVlan or CreateRuntimeLink or SetLinkUp or SetLinkMtu => BatchKind.HostLink,
-            CreateNatLink or SetPrivateLink or SetEncryption => BatchKind.HostLink,
+            SetPrivateLink or SetEncryption => BatchKind.HostLink,
             SetGatewayNeighbour or DeleteGatewayNeighbour => BatchKind.Nat,
-            SetNat or SetHairpin or DeleteConnections or SetServiceBinding or SetServiceRedirect => BatchKind.Nat,
+            SetNat or DeleteConnections or SetServiceBinding or SetServiceRedirect => BatchKind.Nat,
             DeleteLink => BatchKind.DeleteLinks,
             PlugSlave => BatchKind.Plug,
             RepairSlave or UpdateSlave or LimitRoutes => BatchKind.Repair,
@@ -355,11 +354,9 @@ public sealed class LinuxKernel : IKernel
             CreateDummy o => _links.Create(o),
             CreateVlan o => _links.Create(o),
             CreateRuntimeLink o => _links.Create(o),
-            CreateNatLink o => new NatLink(_connection, _links, _guard).Create(o),
             SetPrivateLink o => new PrivateLinkOps(_connection, _links).Set(o),
             SetGatewayNeighbour o => _gatewayNeighbours.Set(o),
             DeleteGatewayNeighbour o => _gatewayNeighbours.Delete(o),
-            SetHairpin o => HairpinOps.Set(_connection, _links, o),
             SetEncryption o => new EncryptionOps(_connection).Set(o, _links),
             SetNat o => _nat.Set(o),
             DeleteConnections o => _nat.Delete(o),

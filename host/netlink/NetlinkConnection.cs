@@ -109,14 +109,6 @@ internal sealed class NetlinkConnection : IDisposable
     /// <summary>Returns a host link's IPv4 forwarding setting, or an empty string if the link is missing.</summary>
     public string ReadForwarding(LinkName link) => RunInHost(() => _sysctls.ReadForwarding(link));
 
-    /// <exception cref="NetlinkException">The sysctl cannot be written.</exception>
-    public void SetForwarding(LinkName link, string value) =>
-        RunInHost(() =>
-        {
-            _sysctls.SetForwarding(link, value);
-            return 0;
-        });
-
     /// <summary>Applies the IPv6 settings that a slave needs before it comes up. They exist only as sysctls.</summary>
     /// <param name="link">The link's current name.</param>
     /// <param name="hasIpv6">Whether IPv6 is currently enabled on the link.</param>

@@ -38,9 +38,6 @@ public sealed record ObservedKernel(
 
     public ImmutableArray<GatewayNeighbour> GatewayNeighbours { get; init; } = [];
 
-    /// <summary>The hairpins of the parents that have a NAT link.</summary>
-    public ImmutableArray<Hairpin> Hairpins { get; init; } = [];
-
     /// <summary>The results of <see cref="IServiceKernel.ObserveServices"/>, without the host's own bindings.</summary>
     public ServiceObjects Services { get; init; } = ServiceObjects.None;
 

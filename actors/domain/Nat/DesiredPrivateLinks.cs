@@ -17,7 +17,7 @@ public sealed record DesiredPrivateLinks(
 
     public static DesiredPrivateLinks None { get; } = new([], [], []);
 
-    /// <param name="leaving">Endpoints that the journal still shows as joined, but whose links are being deleted.</param>
+    /// <param name="leaving">The joined endpoints whose links are being deleted.</param>
     public static DesiredPrivateLinks From(
         HostView view,
         ObservedKernel observed,

@@ -5,7 +5,6 @@ namespace IpvlanActors.Testing.Internal;
 
 public sealed partial class FakeKernel
 {
-    private readonly List<Hairpin> _hairpins = [];
     private volatile NatRules? _nat;
     private Action? _natWatcher;
 
@@ -53,38 +52,9 @@ public sealed partial class FakeKernel
         return null;
     }
 
-    private KernelFault? Set(SetHairpin op)
-    {
-        _hairpins.RemoveAll(h => h.Parent == op.Hairpin.Parent);
-        if (!op.Hairpin.Subnets.IsEmpty)
-            _hairpins.Add(op.Hairpin);
-        _log.Add(op.ToString());
-        return null;
-    }
-
     private KernelFault? Delete(DeleteConnections op)
     {
         _log.Add(op.ToString());
-        return null;
-    }
-
-    private KernelFault? Create(CreateNatLink op)
-    {
-        if (Find(op.Parent) is not { } parent)
-            return Errno.Fault(Errno.ENODEV, op.ToString());
-        _links.RemoveAll(l => l.Name == op.Name);
-        _links.Add(
-            new(_nextIndex++, op.Name.Value)
-            {
-                Kind = "ipvlan",
-                Alias = CreateNatLink.Alias,
-                ParentIndex = parent.Index,
-                Mtu = parent.Mtu,
-                SharedMode = op.Type,
-                Up = true,
-            }
-        );
-        Change(KernelChanges.Links, op.ToString());
         return null;
     }
 }

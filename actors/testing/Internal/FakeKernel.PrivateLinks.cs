@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Nat;
 
 namespace IpvlanActors.Testing.Internal;
 
-/// <summary>The private links of NAT networks. A private end is a child of its gateway, and is deleted with it.</summary>
+/// <summary>The private links of NAT networks. A private end is a child of its gateway.</summary>
 public sealed partial class FakeKernel
 {
     private readonly Dictionary<int, PrivateLink> _privateLinks = [];

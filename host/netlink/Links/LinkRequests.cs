@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Netlink.Links;
@@ -53,26 +52,14 @@ internal static class LinkRequests
         int index,
         int baseIndex,
         (LinkName Name, VlanId Id) vlan
-    ) => CreateVlan(ref writer, sequence, (index, baseIndex), vlan.Name, vlan.Id.Value, protocol: []);
-
-    /// <param name="protocol">The tag's EtherType in network byte order, or empty for 802.1Q.</param>
-    public static void CreateVlan(
-        ref NetlinkWriter writer,
-        uint sequence,
-        (int Link, int Base) indexes,
-        LinkName name,
-        ushort id,
-        scoped ReadOnlySpan<byte> protocol
     )
     {
-        BeginCreate(ref writer, sequence, indexes.Link, name);
-        writer.U32(IfLink.IFLA_LINK, (uint)indexes.Base);
+        BeginCreate(ref writer, sequence, index, vlan.Name);
+        writer.U32(IfLink.IFLA_LINK, (uint)baseIndex);
         var info = writer.Open(IfLink.IFLA_LINKINFO);
         writer.Bytes(IfLink.IFLA_INFO_KIND, "vlan"u8);
         var data = writer.Open(IfLink.IFLA_INFO_DATA);
-        writer.U16(IfLink.IFLA_VLAN_ID, id);
-        if (!protocol.IsEmpty)
-            writer.Bytes(IfLink.IFLA_VLAN_PROTOCOL, protocol);
+        writer.U16(IfLink.IFLA_VLAN_ID, vlan.Id.Value);
         writer.Close(data);
         writer.Close(info);
         writer.End();
@@ -104,33 +91,6 @@ internal static class LinkRequests
         if (slave.Mtu is { } mtu)
             writer.U32(IfLink.IFLA_MTU, (uint)mtu);
         EndSlave(ref writer, slave.Type, slave.Spec.Mac);
-    }
-
-    public static void CreateNatLink(
-        ref NetlinkWriter writer,
-        uint sequence,
-        int index,
-        int parentIndex,
-        CreateNatLink op
-    )
-    {
-        BeginCreate(ref writer, sequence, index, op.Name);
-        writer.U32(IfLink.IFLA_LINK, (uint)parentIndex);
-        EndSlave(ref writer, op.Type, mac: null);
-    }
-
-    /// <summary>Lets the host route packets from 127.0.0.0/8 through a link.</summary>
-    public static void EnableRouteLocalnet(ref NetlinkWriter writer, uint sequence, int index)
-    {
-        Begin(ref writer, Rtnetlink.RTM_SETLINK, 0, sequence, Header(index));
-        var families = writer.Open(IfLink.IFLA_AF_SPEC);
-        var inet = writer.Open(Rtnetlink.AF_INET);
-        var settings = writer.Open(IfLink.IFLA_INET_CONF);
-        writer.U32(IfLink.IPV4_DEVCONF_ROUTE_LOCALNET, 1);
-        writer.Close(settings);
-        writer.Close(inet);
-        writer.Close(families);
-        writer.End();
     }
 
     /// <summary>Writes a link's alias, finding it by its name.</summary>

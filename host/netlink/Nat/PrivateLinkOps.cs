@@ -8,7 +8,7 @@ namespace IpvlanActors.Netlink.Nat;
 /// <summary>Reads private links, and applies <see cref="SetPrivateLink"/>.</summary>
 internal sealed class PrivateLinkOps(NetlinkConnection connection, HostLinks links)
 {
-    /// <summary>Returns the complete links. The gateway comes up last, so one that is up has all its settings.</summary>
+    /// <summary>Returns the complete links. A gateway comes up last, after all its settings.</summary>
     public List<PrivateLink> Read(List<ObservedLink> all, List<ObservedAddress> addresses)
     {
         var gateways = all.FindAll(l => l.Up && PrivateLink.IsGateway(l));
@@ -111,7 +111,6 @@ internal sealed class PrivateLinkOps(NetlinkConnection connection, HostLinks lin
         if (!hasIpv6)
             return true;
         sysctls.Write($"ipv6/conf/{gateway}/accept_dad", "0");
-        sysctls.Write($"ipv6/conf/{gateway}/force_forwarding", "1");
         sysctls.Write($"ipv6/conf/{gateway}/proxy_ndp", "1");
         sysctls.Write($"ipv6/neigh/{gateway}/proxy_delay", "0");
         if (sysctls.Read($"ipv6/conf/{gateway}/forwarding") == "0")

@@ -80,7 +80,7 @@ internal sealed class RuleBuilder
             })
             .Compare(NFT_CMP_EQ, new byte[sizeof(int)]);
 
-    /// <summary>Matches if the route to the packet's destination uses a link whose name starts with the prefix.</summary>
+    /// <summary>Matches if the route to the destination uses a link whose name starts with the prefix.</summary>
     public RuleBuilder IsRoutedTo(byte[] prefix) =>
         Expression("fib", (ref w) =>
             {

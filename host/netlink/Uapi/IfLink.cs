@@ -29,7 +29,6 @@ internal static class IfLink
     public const ushort VETH_INFO_PEER = 1;
 
     public const ushort IFLA_VLAN_ID = 1;
-    public const ushort IFLA_VLAN_PROTOCOL = 5;
 
     public const ushort IFLA_MACVLAN_MODE = 1;
     public const uint MACVLAN_MODE_PRIVATE = 1;
@@ -44,7 +43,6 @@ internal static class IfLink
     public const ushort IPV4_DEVCONF_ARPFILTER = 13;
     public const ushort IPV4_DEVCONF_ARP_ANNOUNCE = 18;
     public const ushort IPV4_DEVCONF_ARP_NOTIFY = 22;
-    public const ushort IPV4_DEVCONF_ROUTE_LOCALNET = 26;
 
     public const ushort IFLA_INET6_CONF = 2;
     public const int DEVCONF_DISABLE_IPV6 = 26;

@@ -61,7 +61,6 @@ internal static class NfFilters
     public const uint NFT_META_IIFNAME = 6;
     public const uint NFT_META_OIFNAME = 7;
     public const uint NFT_META_RTCLASSID = 13;
-    public const uint NFT_META_IIFKIND = 26;
     public const uint NFT_PAYLOAD_LL_HEADER = 0;
 
     public const ushort NFTA_CT_DREG = 1;

@@ -29,8 +29,6 @@ internal static class TrafficControl
     public const ushort ETH_P_ALL = 0x0003;
     public const ushort ETH_P_IP = 0x0800;
     public const ushort ETH_P_IPV6 = 0x86DD;
-    public const ushort ETH_P_8021Q = 0x8100;
-    public const ushort ETH_P_8021AD = 0x88a8;
 
     public const byte TC_LINKLAYER_ETHERNET = 1;
     public const int TC_RTAB_SIZE = 1024;
@@ -42,27 +40,16 @@ internal static class TrafficControl
     public const ushort TCA_MATCHALL_ACT = 2;
 
     public const ushort TCA_FW_ACT = 4;
-    public const ushort TCA_FW_MASK = 5;
 
     public const ushort TCA_SKBEDIT_PARMS = 2;
     public const ushort TCA_SKBEDIT_PRIORITY = 3;
     public const ushort TCA_SKBEDIT_MARK = 5;
 
     public const ushort TCA_VLAN_PARMS = 2;
-    public const ushort TCA_VLAN_PUSH_VLAN_ID = 3;
-    public const ushort TCA_VLAN_PUSH_VLAN_PROTOCOL = 4;
     public const ushort TCA_VLAN_PUSH_ETH_DST = 7;
     public const ushort TCA_VLAN_PUSH_ETH_SRC = 8;
-    public const int TCA_VLAN_ACT_POP = 1;
-    public const int TCA_VLAN_ACT_PUSH = 2;
     public const int TCA_VLAN_ACT_POP_ETH = 4;
     public const int TCA_VLAN_ACT_PUSH_ETH = 5;
-
-    public const ushort TCA_CT_PARMS = 1;
-    public const ushort TCA_CT_ACTION = 3;
-    public const ushort TCA_CT_ACT_COMMIT = 1;
-    public const ushort TCA_CT_ACT_NAT = 8;
-    public const ushort TCA_CT_ACT_NAT_SRC = 16;
 
     public const ushort TCA_BPF_ACT = 1;
     public const ushort TCA_BPF_OPS_LEN = 4;
@@ -113,8 +100,6 @@ internal static class TrafficControl
     public const ushort TCA_FLOWER_KEY_IPV6_DST = 16;
     public const ushort TCA_FLOWER_KEY_IPV6_DST_MASK = 17;
     public const ushort TCA_FLOWER_FLAGS = 22;
-    public const ushort TCA_FLOWER_KEY_VLAN_ID = 23;
-    public const ushort TCA_FLOWER_KEY_VLAN_ETH_TYPE = 25;
     public const ushort TCA_FLOWER_KEY_ENC_IPV4_SRC = 27;
     public const ushort TCA_FLOWER_KEY_ENC_IPV4_SRC_MASK = 28;
     public const ushort TCA_FLOWER_KEY_ENC_IPV6_SRC = 31;
