@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -30,6 +31,9 @@ internal sealed class NetworkDriver(
     /// <summary>The endpoint's driver option for a fixed MAC address, which older versions of Docker need.</summary>
     private const string MacKey = "mac_address";
     private const int IdDigits = 32;
+
+    /// <summary>The networks that Docker is creating. Until they are bound, a mirror could take their place.</summary>
+    private readonly ConcurrentDictionary<NetworkId, byte> _creating = [];
 
     /// <summary>Whether <c>docker.auto-create</c> is on.</summary>
     public bool IsMirroring { get; init; }
@@ -145,6 +149,8 @@ internal sealed class NetworkDriver(
             throw Refuse(refusal.Code, refusal.Text);
         CheckPlaceholders(requested, name);
         var id = ToNetworkId(call.NetworkID);
+        if (exists && existing != id && _creating.ContainsKey(existing))
+            throw Refuse(RefusalCodes.NetworkBound, $"network {name} is being created for another Docker network.");
         var bind = new BindNetworkCommand(name, call.NetworkID, IsCreator: !exists || existing == id, requested)
         {
             // A mirror binds the network on every host, and removing a network needs each host that owns a block.
@@ -160,7 +166,7 @@ internal sealed class NetworkDriver(
         else if (plan.WaitsForName)
             await Defer(call.NetworkID, requested);
         else
-            await CreateAndBind(BuildRequest(name, requested, data), bind, plan);
+            await WhileCreating(id, () => CreateAndBind(BuildRequest(name, requested, data), bind, plan));
         foreach (var pool in requested.Pools)
             pools.Remove(pool);
         return [];
@@ -187,6 +193,19 @@ internal sealed class NetworkDriver(
     {
         await commands.SendOrThrow(DeferredNetworks.CreateCommand(id, requested));
         deferred!.Add(id, requested.Pools);
+    }
+
+    private async Task WhileCreating(NetworkId network, Func<Task> create)
+    {
+        _creating[network] = 0;
+        try
+        {
+            await create();
+        }
+        finally
+        {
+            _creating.TryRemove(network, out _);
+        }
     }
 
     private async Task CreateAndBind(NetworkRequest request, BindNetworkCommand bind, CreationPlan plan)
