@@ -55,8 +55,8 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
             return new(FaultClass.Unsupported, Errno.EOPNOTSUPP, $"{e.Fault.Text}. nat=on requires nftables")
             {
                 SuggestedFix =
-                    "Use a kernel with the modules nf_tables, nft_chain_nat, nft_nat, nft_masq, nft_ct and "
-                    + "nft_fib_inet.",
+                    "Use a kernel with the modules nf_tables, nft_chain_nat, nft_nat, nft_masq, nft_redir, "
+                    + "nft_ct and nft_fib_inet.",
             };
         }
 

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Text.Json.Nodes;
 using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Policy;
 using IpvlanActors.Tests.Lab.Support;
@@ -76,9 +75,7 @@ internal sealed class EncryptionLab(LabCluster racks) : IAsyncDisposable
     public async Task<bool> ArrivesForged(Peer from, Peer to)
     {
         using var sender = racks.Routers[0].Enter(() => new PacketSender("eth0"));
-        var host = racks.Hosts.Single(h => h.Containers.Contains(to.Container));
-        var links = JsonNode.Parse((await host.Namespace.Run("ip", "-j", "link")).Out)!.AsArray();
-        var mac = (string)links.Single(l => (string?)l!["ifname"] is "eth0" or "ens3")!["address"]!;
+        var mac = racks.GetMac(racks.Hosts.Single(h => h.Containers.Contains(to.Container)));
         var hasArrived = await Arrives(to, () => sender.Send(from.Addresses[0], to.Addresses[0], Port, mac));
         _tap.Read();
         return hasArrived;

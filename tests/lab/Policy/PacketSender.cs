@@ -42,7 +42,7 @@ internal sealed class PacketSender(string link) : IDisposable
         ];
         BinaryPrimitives.WriteUInt16BigEndian(header.AsSpan(10), InternetChecksum.Compute(header));
         var receiver = PhysicalAddress.Parse(mac).GetAddressBytes();
-        byte[] frame = [.. receiver, 2, 0, 0, 0, 0, 1, 8, 0, .. header, 0, 9, 0, port, 0, 9, 0, 0, 0];
+        byte[] frame = [.. receiver, 2, 9, 9, 9, 9, 9, 8, 0, .. header, 0, 9, 0, port, 0, 9, 0, 0, 0];
 
         // struct sockaddr_ll: the protocol, then the index.
         var address = new SocketAddress(AddressFamily.Packet, 20) { [2] = 8 };
