@@ -20,42 +20,25 @@ internal sealed class DropTracer : IDisposable
     /// <summary>The IDs of the packets that this tracer's rules matched. The rest are other tracers'.</summary>
     private readonly HashSet<uint> _packets = [];
 
-    private DropTracer(NetlinkConnection connection, NftRule[] rules)
+    /// <param name="probeId">The identifier of the probe's echo packets, which also selects its TCP port.</param>
+    public DropTracer(NetlinkConnection connection, IpFamily family, ushort probeId)
     {
         _events = connection.RunInHost(() => NetlinkSocket.Open(EventBuffer, Netfilter.NETLINK_NETFILTER));
         _events.JoinGroup(Netfilter.NFNLGRP_NFTRACE);
-        var table = new NftTable();
+        var (rule, table, port) = (new RuleBuilder(), new NftTable(), TcpProbe.GetClientPort(probeId));
+        var tcp = new PortRange(PortRange.Tcp, port, port);
+        NftRule[] rules =
+        [
+            rule.Service(tcp, RuleBuilder.SourcePort).Trace(),
+            rule.Service(tcp, RuleBuilder.DestinationPort).Trace(),
+            rule.Meta(NFT_META_L4PROTO, family == IpFamily.V4 ? PortRange.Icmp : PortRange.Icmp6)
+                .Payload(NFT_PAYLOAD_TRANSPORT_HEADER, 4, (byte)(probeId >> 8), (byte)probeId)
+                .Trace(),
+        ];
         table.Chains["prerouting"] = new(rules, new(NF_INET_PRE_ROUTING, FirstPriority));
         table.Chains["output"] = new(rules, new(NF_INET_LOCAL_OUT, FirstPriority));
         _table = new(connection, _name);
         _table.Replace(table);
-    }
-
-    /// <param name="port">The client's TCP port, by which both directions are recognized.</param>
-    public static DropTracer ForConnection(NetlinkConnection connection, ushort port)
-    {
-        var (rule, tcp) = (new RuleBuilder(), new PortRange(PortRange.Tcp, port, port));
-        return new(
-            connection,
-            [rule.Service(tcp, RuleBuilder.SourcePort).Trace(), rule.Service(tcp, RuleBuilder.DestinationPort).Trace()]
-        );
-    }
-
-    /// <summary>Follows the echo packets of a trace, and its TCP probe between the two addresses.</summary>
-    public static DropTracer ForTrace(NetlinkConnection connection, Ip first, Ip second, ushort echoId)
-    {
-        var rule = new RuleBuilder();
-        var echo = rule.Meta(NFT_META_L4PROTO, first.IsV4 ? PortRange.Icmp : PortRange.Icmp6)
-            .Payload(NFT_PAYLOAD_TRANSPORT_HEADER, 4, (byte)(echoId >> 8), (byte)echoId)
-            .Trace();
-        return new(connection, [echo, TraceTcp(first, second), TraceTcp(second, first)]);
-
-        NftRule TraceTcp(Ip source, Ip destination) =>
-            rule.Address(Prefix.Single(source), isSource: true)
-                .Address(Prefix.Single(destination), isSource: false)
-                .Meta(NFT_META_L4PROTO, PortRange.Tcp)
-                .Dscp(source.Family, TcpProbe.Dscp)
-                .Trace();
     }
 
     /// <summary>Returns the first rule or policy that has dropped a traced packet, or null.</summary>

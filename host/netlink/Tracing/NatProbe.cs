@@ -28,14 +28,16 @@ public static class NatProbe
         }
 
         using var socket = connection.RunIn(container.Namespace, () => TcpProbe.Open(endpoint.Address));
-        return Trace(connection, port => TcpProbe.Connect(socket, endpoint.Address, server.ToEndPoint(), port));
+        return Trace(connection, server.Address.Family, port =>
+            TcpProbe.Connect(socket, endpoint.Address, server.ToEndPoint(), port)
+        );
     }
 
     /// <summary>Connects from the host to a published port.</summary>
     public static NatProbeResult ConnectIn(SocketEnd server)
     {
         using var connection = new NetlinkConnection();
-        return Trace(connection, port => ConnectFromHost(server, port));
+        return Trace(connection, server.Address.Family, port => ConnectFromHost(server, port));
     }
 
     private static PortState ConnectFromHost(SocketEnd server, ushort port)
@@ -44,11 +46,11 @@ public static class NatProbe
         return TcpProbe.Connect(socket, Ip.FromBits(0, 0, server.Address.Family), server.ToEndPoint(), port);
     }
 
-    private static NatProbeResult Trace(NetlinkConnection connection, Func<ushort, PortState> connect)
+    private static NatProbeResult Trace(NetlinkConnection connection, IpFamily family, Func<ushort, PortState> connect)
     {
-        var port = (ushort)Random.Shared.Next(20_000, 30_000); // below the ports that the kernel and runtimes choose
-        using var tracer = DropTracer.ForConnection(connection, port);
-        var state = connect(port);
+        var probeId = (ushort)Random.Shared.Next();
+        using var tracer = new DropTracer(connection, family, probeId);
+        var state = connect(TcpProbe.GetClientPort(probeId));
         var drop = state == PortState.Open ? null : tracer.FindDrop();
         return new(state != PortState.NoResponse && drop is null, state == PortState.Refused, drop);
     }

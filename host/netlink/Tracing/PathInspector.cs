@@ -61,9 +61,10 @@ public sealed class PathInspector : IPathInspector
         if (plan.Port == 0)
             return result;
         using var tcp = connection.RunIn(container.Namespace, () => TcpProbe.Open(endpoint.Address));
+        var clientPort = TcpProbe.GetClientPort(plan.EchoId);
         return result with
         {
-            Port = TcpProbe.Connect(tcp, endpoint.Address, new(endpoint.Peer.ToIPAddress(), plan.Port)),
+            Port = TcpProbe.Connect(tcp, endpoint.Address, new(endpoint.Peer.ToIPAddress(), plan.Port), clientPort),
         };
     }
 
@@ -78,7 +79,7 @@ public sealed class PathInspector : IPathInspector
             endpoint.Address.Family,
             echoId,
             [.. endpoint.PrivateLinks.Select(link => connection.IndexOf(link))],
-            DropTracer.ForTrace(connection, endpoint.Address, endpoint.Peer, echoId)
+            new(connection, endpoint.Address.Family, echoId)
         );
     }
 

@@ -27,13 +27,17 @@ internal static class TcpProbe
         return socket;
     }
 
+    /// <summary>Returns the port by which hosts recognize a probe. It is below the ephemeral ports.</summary>
+    public static ushort GetClientPort(ushort probeId) => (ushort)(20_000 + (probeId % 10_000));
+
     /// <summary>Attempts a TCP connection, and sends no data.</summary>
+    /// <param name="port">The preferred client port, or 0 for any.</param>
     public static PortState Connect(Socket socket, Ip source, IPEndPoint peer, ushort port = 0)
     {
         SocketError result;
         try
         {
-            socket.Bind(new IPEndPoint(source.ToIPAddress(), port));
+            Bind(socket, source.ToIPAddress(), port);
             socket.Connect(peer);
             result = SocketError.Success;
         }
@@ -58,5 +62,17 @@ internal static class TcpProbe
             SocketError.ConnectionRefused => PortState.Refused,
             _ => PortState.NoResponse,
         };
+    }
+
+    private static void Bind(Socket socket, IPAddress address, ushort port)
+    {
+        try
+        {
+            socket.Bind(new IPEndPoint(address, port));
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        {
+            socket.Bind(new IPEndPoint(address, 0)); // The probe works, but a rule that drops it stays unknown.
+        }
     }
 }

@@ -110,6 +110,11 @@ public sealed partial class FirewallAdviceTests(NatHostFixture fixture) : IClass
 
         await Follow(prelude, warnings: 2);
         await OnHost($"grep -q 10.7.0.0/24 {_folder}/zones/work.xml");
+
+        // The daemon cannot reach this firewalld's private bus, so the gateway link has no zone.
+        await Host.WaitForDoctor(
+            @"\(inet firewalld filter_FORWARD\) drops forwarded traffic of NAT network translated"
+        );
     }
 
     /// <summary>Adds the advised lines and runs the advised commands, after which every server must respond.</summary>
@@ -145,12 +150,12 @@ public sealed partial class FirewallAdviceTests(NatHostFixture fixture) : IClass
         return await AddressEcho.Query(socket, server);
     }
 
-    /// <summary>Omits the findings of the return route probe, which has the same check name.</summary>
+    /// <summary>Returns the advice for the L3S network.</summary>
     private async Task<List<string>> GetAdvice() =>
         [
             .. JsonNode.Parse((await Host.Ctl.Run("doctor --format json")).Out)!["findings"]!
                 .AsArray()
-                .Where(f => $"{f!["text"]}".StartsWith("the host's firewall (", StringComparison.Ordinal))
+                .Where(f => $"{f!["text"]}".Contains("also applies to L3S network", StringComparison.Ordinal))
                 .Select(f => $"{f!["advice"]}"),
         ];
 
