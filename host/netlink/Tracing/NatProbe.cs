@@ -9,8 +9,8 @@ public sealed record NatProbeResult(bool IsAnswered, bool IsRefused, string? Dro
 /// <summary>Tests NAT with TCP. Every method blocks for a few seconds at most.</summary>
 public static class NatProbe
 {
-    /// <summary>A router usually has one of these open, or resets connections to it.</summary>
-    private static readonly ushort[] RouterPorts = [53, 80];
+    /// <summary>A router usually accepts or resets these. Port 53 would not get past the DNS capture.</summary>
+    private static readonly ushort[] RouterPorts = [80, 443];
 
     /// <summary>Connects from a container to its peer, on a port that answers the host.</summary>
     /// <returns>Null if the container is gone, or the peer does not answer the host.</returns>
