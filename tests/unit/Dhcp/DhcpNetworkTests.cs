@@ -27,7 +27,7 @@ public class DhcpNetworkTests
     [Theory]
     [InlineData("10.1.0.0/24", Options, "Remove --subnet 10.1.0.0/24")]
     [InlineData("", Options + " ipvlan_mode=l3", "requires L2 mode")]
-    [InlineData("", Options + " nat=on", "nat=on")]
+    [InlineData("", Options + " nat=on", "behind NAT")]
     [InlineData("", Options + " block_size=28", "block_size")]
     [InlineData("", Options + " parent_in=container", "parent_in")]
     [InlineData("", "parent=eth0 addresses=slaac", "Use addresses6=slaac")]

@@ -35,6 +35,7 @@ public class UapiTests
         #include <linux/tc_act/tc_tunnel_key.h>
         #include <linux/tc_act/tc_vlan.h>
         #include <linux/genetlink.h>
+        #include <linux/veth.h>
         #include <linux/wireguard.h>
         #include <linux/netfilter.h>
         #include <linux/netfilter/nf_conntrack_tuple_common.h>

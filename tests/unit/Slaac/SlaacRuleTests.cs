@@ -16,7 +16,7 @@ public class SlaacRuleTests
 {
     [Theory]
     [InlineData("", Options + " ipvlan_mode=l3", "not ipvlan_mode=l3")]
-    [InlineData("", Options + " nat=on", "nat=on requires L3S")]
+    [InlineData("", Options + " nat=on", "behind NAT")]
     [InlineData("", Options + " mtu=1279", "mtu=1279")]
     [InlineData("", Options + " block_size6=120", "block_size6")]
     [InlineData("fd00::/64", Options, "Remove subnet fd00::/64")]
