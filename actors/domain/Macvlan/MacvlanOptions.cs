@@ -52,14 +52,20 @@ public static class MacvlanOptions
         }
 
         if (NetworkOptions.Nat.IsEnabled(options))
+        {
             yield return Refuse("link=macvlan", "it puts containers on the LAN, unlike NAT. Remove one of the two");
+        }
         else if (NetworkOptions.Mode.GetValue(options) is not "l2" and var routed)
+        {
             yield return Refuse(
                 "link=macvlan",
                 $"it cannot route, as ipvlan_mode={routed} requires. Remove one of the two"
             );
+        }
         else if (NetworkOptions.Flag.GetValue(options) is var flag && flag != Mode.GetValue(options))
+        {
             yield return Refuse($"ipvlan_flag={flag}", $"it does not apply to link=macvlan. Use macvlan_mode={flag}");
+        }
     }
 
     private static Refusal Refuse(string option, string reason) =>

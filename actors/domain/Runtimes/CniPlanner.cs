@@ -170,7 +170,9 @@ public static class CniPlanner
                 && value is not null
                 && option.GetActiveValue(request.Options) != option.GetActiveValue(network.Options)
             )
+            {
                 options = options.Add(option.Key, value);
+            }
         }
 
         // Other runtimes and running containers rely on the parent and mode. The registry checks the other hosts.

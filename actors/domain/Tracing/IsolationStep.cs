@@ -34,10 +34,12 @@ public static class IsolationStep
         if (from.Name == to.Name || !(from.HasNat || to.HasNat))
             return null;
         if (Array.Find([from, to], NatReach.IsInternal) is { } inner)
+        {
             return Verdict.Broken(
                 DescribeInternal(inner),
                 $"Connect {source.Name} and {target.Name} to the same network."
             );
+        }
         if (NatReach.Allows(from, to) || (to.HasNat && NatReach.Allows(source.Address, to)))
             return Verdict.Ok($"network {target.Network} is not isolated from network {source.Network}");
         return Verdict.Broken(

@@ -112,9 +112,11 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
         }
 
         if (IsDirect)
+        {
             return Verdict.Skipped(
                 $"both containers are on {(state.HasGateway ? state.GatewayLink : state.ParentName)} of {from.Host}"
             );
+        }
         if (!state.IsRoutedByHost)
             return Verdict.Skipped($"the routes of {from.Host} do not apply to this link");
         return state.HostRoute switch

@@ -134,7 +134,9 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
             && isUnanswered
             && state is { IsRoutedByHost: true, IsIsolated: false, HasGateway: false }
         )
+        {
             probe = probe! with { RepliesToHost = inspector.PingFromHost(endpoint) };
+        }
         return state with { Probe = probe };
     }
 

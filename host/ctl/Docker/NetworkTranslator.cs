@@ -133,9 +133,11 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
         foreach (var (key, value) in options.Where(o => !BuiltInOptions.Contains(o.Key)))
             Notes.Add($"Docker's driver ignores option {key}={value}");
         if (CniConventions.IsNat(options.GetValueOrDefault(NetworkOptions.Nat.Key)))
+        {
             Problems.Add(
                 $"network {network.Name} uses NAT, which Docker's driver lacks. Re-create it with '-d bridge'."
             );
+        }
         if (source.Internal)
             options.Remove(NetworkOptions.Parent.Key);
         var parent = options.GetValueOrDefault(NetworkOptions.Parent.Key, "");

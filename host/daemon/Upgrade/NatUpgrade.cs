@@ -66,7 +66,9 @@ internal sealed class NatUpgrade : ReconcilerStep
         {
             Filters = tables =>
             {
+#pragma warning disable VSTHRD002 // Network policy has a thread of its own
                 _firstPass.Task.GetAwaiter().GetResult();
+#pragma warning restore VSTHRD002
                 return parts.Filters(tables);
             },
         };

@@ -37,9 +37,11 @@ internal sealed class GatewayNeighbours(NetlinkConnection connection) : IDisposa
         if (index == 0)
             return Errno.Fault(Errno.ENODEV, op.ToString(), $"link {op.Neighbour.Link} not found");
         if (mac is null)
+        {
             return Execute(op, (ref writer, sequence) =>
                 NeighbourMessages.AddProxy(ref writer, sequence, index, address)
             );
+        }
         if (address.IsV6) // There usually is no proxy entry, so the result does not matter.
             Execute(op, (ref writer, sequence) => NeighbourMessages.DeleteProxy(ref writer, sequence, index, address));
         Announce(index, address, mac);
@@ -55,9 +57,11 @@ internal sealed class GatewayNeighbours(NetlinkConnection connection) : IDisposa
         if (index == 0)
             return null;
         if (mac is null)
+        {
             return Execute(op, (ref writer, sequence) =>
                 NeighbourMessages.DeleteProxy(ref writer, sequence, index, address)
             );
+        }
         Announce(index, address, PrivateLink.GetGatewayMac(network));
         return Execute(op, (ref writer, sequence) => NeighbourMessages.Delete(ref writer, sequence, index, address));
     }

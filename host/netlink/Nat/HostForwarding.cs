@@ -6,7 +6,10 @@ namespace IpvlanActors.Netlink.Nat;
 
 /// <param name="Commands">The commands that bring the other firewalls up to date.</param>
 /// <param name="DockerBridges">The bridges that Docker before version 28 names in the FORWARD chain.</param>
-internal sealed record FirewallChanges(List<Func<KernelFault?>> Commands, List<LinkName> DockerBridges);
+internal sealed record FirewallChanges(List<Func<KernelFault?>> Commands, List<LinkName> DockerBridges)
+{
+    public KernelFault? Apply() => Commands.Select(run => run()).FirstOrDefault(fault => fault is not null);
+}
 
 /// <summary>
 /// Keeps ipvland's rules in iptables. Docker sets the policy of the FORWARD chain to DROP, which no other table can
@@ -63,9 +66,6 @@ internal sealed partial class HostForwarding(NetlinkConnection connection)
             changes.Commands.Add(_firewalld.Add);
         return changes;
     }
-
-    public KernelFault? Apply(FirewallChanges changes) =>
-        changes.Commands.Select(run => run()).FirstOrDefault(fault => fault is not null);
 
     /// <summary>Only clients that route through this host to another one use no gateway.</summary>
     private static List<Rule> GetRules(IEnumerable<Prefix> transitSubnets) =>

@@ -64,13 +64,13 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
         {
             _guard.Write(table);
             _applied = null;
-            return _forwarding.Apply(firewall!);
+            return firewall!.Apply();
         }
 
         _guard.Replace(NatLayout.CreateGuard(table));
         if (known is null)
             _routing.Enable(links);
-        if (firewall is not null && _forwarding.Apply(firewall) is { } refused)
+        if (firewall is not null && firewall.Apply() is { } refused)
             return refused;
         if (previous is null || MayOutdateConnections(previous, rules))
             DeleteOutdatedConnections(rules);

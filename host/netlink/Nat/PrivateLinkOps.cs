@@ -41,7 +41,9 @@ internal sealed class PrivateLinkOps(NetlinkConnection connection, HostLinks lin
             gateway is null
             && links.Create(index, link.Gateway, link.GatewayAlias, command, Add, bringUp: false) is { } fault
         )
+        {
             return fault.Errno == Errno.EOPNOTSUPP ? fault with { SuggestedFix = "Run 'modprobe veth'." } : fault;
+        }
 
         // An MTU below 1280 removes a link's IPv6 settings, so they follow the MTU.
         var failures = connection.Host.Batch(

@@ -86,7 +86,9 @@ internal sealed partial class PolicyTables
             && link is { } device
             && filter.Addresses.Any(a => a.Outbound.Default == FilterVerdict.Deny)
         )
+        {
             send.AddRange(DenyLinkSources(device));
+        }
         if (send.Count > 0)
             table.Chains["send"] = new(send, new(NF_INET_POST_ROUTING, SendPriority));
         if (generation == 0)

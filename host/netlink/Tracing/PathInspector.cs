@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Encryption;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Netlink.Encryption;
 using IpvlanActors.Netlink.Icmp;

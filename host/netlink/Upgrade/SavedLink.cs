@@ -1,7 +1,6 @@
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Addresses;
-using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Namespaces;
 using IpvlanActors.Netlink.Nftables;
 using IpvlanActors.Netlink.Routes;

@@ -48,7 +48,7 @@ public sealed class ClosedNatTests(ThreeHostCluster cluster) : IClassFixture<Thr
         await lab.Matrix.AssertEventually(Between(web, db), [], lab.Hosts);
         using Socket sender = Open(web),
             receiver = Open(db);
-        byte[] own = Advertise(web.Addresses[1]);
+        var own = Advertise(web.Addresses[1]);
 
         foreach (
             var message in new[]

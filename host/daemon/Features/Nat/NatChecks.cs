@@ -29,9 +29,11 @@ internal static class NatChecks
             .ToList();
         var findings = used.Take(MaxListed).Select(Describe);
         if (used.Count > MaxListed)
+        {
             findings = findings.Append(
                 $"the same applies to {FormatNetworks(used.Skip(MaxListed).Select(n => n.Name))}"
             );
+        }
         return findings.Select(text => CheckResult.Passed(text));
 
         string Describe(NetworkSpec spec)
