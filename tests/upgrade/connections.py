@@ -45,12 +45,12 @@ def exchange(connection):
     return connection
 
 
-def use(address, port, denied=None, may_pause=False):
+def use(may_pause, address, port, denied=None):
     stop, server = threading.Event(), (address, int(port))
     signal.signal(signal.SIGTERM, lambda *_: stop.set())
     idle, busy, rounds = connect(server), connect(server), 0
     print("connected", flush=True)
-    pause = 0
+    pause = 0.0
     while not stop.is_set():
         started = time.monotonic()
         exchange(busy)
@@ -72,4 +72,4 @@ def use(address, port, denied=None, may_pause=False):
 if sys.argv[1] == "serve":
     serve(*sys.argv[2:])
 else:
-    use(*sys.argv[2:], may_pause=sys.argv[1] == "hold")
+    use(sys.argv[1] == "hold", *sys.argv[2:])
