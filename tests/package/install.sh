@@ -170,6 +170,14 @@ test_debian_package_stops_while_a_certificate_has_no_role() {
   expect_upgrade_to_need_roles /usr/libexec/ipvland "${dpkg[@]}"
 }
 
+test_debian_package_keeps_the_data_when_it_is_purged() {
+  dpkg --install --no-triggers --force-confmiss,confnew,downgrade,unsafe-io $FILES/ipvland.deb
+  install -D /dev/null /var/lib/ipvland/journal.db
+  contains 'remain in /var/lib/ipvland' dpkg --purge --no-triggers ipvland
+  [ -e /var/lib/ipvland/journal.db ]
+  [ ! -e $CONFIG ]
+}
+
 test_rpm_stops_while_a_certificate_has_no_role() {
   local rpm=(rpm --dbpath /tmp/rpmdb --nodeps --define "_install_script_path $PATH")
   "${rpm[@]}" --install $FILES/ipvland.rpm
