@@ -18,16 +18,6 @@ public sealed record RuleRequest(string From, string To, ImmutableArray<string> 
     public IEnumerable<string> SplitPorts() =>
         Ports.SelectMany(item => item.Split(Separators, StringSplitOptions.RemoveEmptyEntries).DefaultIfEmpty(item));
 
-    /// <summary>Explains each list such as <c>500,4500/udp</c>, whose last protocol covers all ports in ufw.</summary>
-    public IEnumerable<string> GetNotes() =>
-        from item in Ports
-        let ports = item.Split(',', StringSplitOptions.TrimEntries)
-        let protocol = ports[^1].Split('/') is [_, ("udp" or "sctp") and var name] ? name : null
-        where protocol is not null && ports.Any(IsBare) && ports.All(p => PortRange.Parse(p) is not null)
-        let tcp = string.Join(',', ports.Select(p => IsBare(p) ? $"{p}/tcp" : p))
-        let other = string.Join(',', ports.Select(p => IsBare(p) ? $"{p}/{protocol}" : p))
-        select $"'{item}' means '{tcp}', because a port without a protocol is TCP. Write that, or '{other}'.";
-
     /// <summary>Returns the rules, or adds at least one refusal.</summary>
     /// <param name="isRemoval">Whether to accept ambiguous ports, which cannot open anything then.</param>
     public ImmutableArray<AllowRule> Read(List<Refusal> refusals, bool isRemoval = false)
@@ -54,6 +44,12 @@ public sealed record RuleRequest(string From, string To, ImmutableArray<string> 
 
         if (!isRemoval && ports.TrueForAll(p => p.Range is not null) && FindAmbiguity(ports) is { } ambiguity)
             Refuse("ports", string.Join(' ', SplitPorts()), ambiguity);
+        foreach (var item in Ports.Where(_ => !isRemoval))
+        {
+            if (ExplainSharedProtocol(item) is { } spellings)
+                Refuse("ports", item, spellings);
+        }
+
         return refusals.Count > known ? []
             : As.Length > 0 ? [new(from!, to!, null)]
             : [.. ports.Select(p => new AllowRule(from!, to!, p.Range))];
@@ -74,6 +70,22 @@ public sealed record RuleRequest(string From, string To, ImmutableArray<string> 
     }
 
     private static bool IsBare(string port) => port is [>= '0' and <= '9', ..] && !port.Contains('/');
+
+    /// <summary>Explains a list such as <c>500,4500/udp</c>, whose protocol covers both ports in ufw.</summary>
+    private static string? ExplainSharedProtocol(string item)
+    {
+        var ports = item.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var protocol = ports
+            .Zip(ports.Skip(1))
+            .Where(pair => IsBare(pair.First))
+            .Select(pair => pair.Second.Split('/') is [_, var name] ? name.ToLowerInvariant() : null)
+            .FirstOrDefault(name => name is "udp" or "sctp");
+        return protocol is null || ports.Any(p => PortRange.Parse(p) is null)
+            ? null
+            : $"Give each port its protocol: write '{Spell(protocol)}' or '{Spell("tcp")}'.";
+
+        string Spell(string name) => string.Join(',', ports.Select(p => IsBare(p) ? $"{p}/{name}" : p));
+    }
 
     /// <summary>Explains a protocol that was probably meant to qualify a port, or returns null.</summary>
     private static string? FindAmbiguity(List<(string Text, PortRange? Range)> ports)

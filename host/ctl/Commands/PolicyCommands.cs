@@ -104,10 +104,7 @@ internal static class PolicyCommands
         return RolloutReport.Attach(verb.With(from, to, ports, source), globals, (s, rollout) =>
         {
             var target = s.Parsed.GetValue(to);
-            var typed = new RuleRequest("", "", [.. s.Parsed.GetValue(ports) ?? []]);
-            string[] list = [.. typed.SplitPorts()];
-            foreach (var note in typed.GetNotes())
-                s.WriteNote(note);
+            var list = s.Parsed.GetValue(ports);
             var error =
                 target is null && s.Get(source) is null ? "TO or --as is required"
                 : target is not null && LooksLikePort(target)

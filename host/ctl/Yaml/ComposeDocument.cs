@@ -41,15 +41,14 @@ internal sealed record ComposeDocument(int Line, Dictionary<string, YamlEntry> F
 
         var ignored = entries.Where(e => readsOnlyRules && IsForeign(e)).ToList();
         var others = new YamlMapping(root.Line, [.. entries.Where(e => !IsDenySection(e) && !ignored.Contains(e))]);
-        var reader = new RuleReader(errors);
-        return new(root.Line, values.ReadFields(new(root.Line, "the file", others), Keys), reader.Read(entries))
+        var fields = values.ReadFields(new(root.Line, "the file", others), Keys);
+        return new(root.Line, fields, new RuleReader(errors).Read(entries))
         {
             Notes =
             [
                 .. from entry in ignored
                 where entry.Key != "description"
                 select $"line {entry.Line}: no rules are read from the key '{entry.Key}'.",
-                .. reader.Notes,
             ],
         };
     }

@@ -13,9 +13,6 @@ internal sealed record NetworkFile(
 
     public IReadOnlyList<RequestedRule> Rules { get; init; } = [];
 
-    /// <inheritdoc cref="RuleReader.Notes"/>
-    public IReadOnlyList<string> Notes { get; init; } = [];
-
     /// <param name="skipsDriverless">Whether to skip the networks that name no driver.</param>
     public static NetworkFile Read(byte[] bytes, bool skipsDriverless = false)
     {
@@ -53,7 +50,6 @@ internal sealed record NetworkFile(
         {
             IsCompose = isCompose,
             Rules = document.Rules ?? [],
-            Notes = document.Notes,
         };
     }
 }

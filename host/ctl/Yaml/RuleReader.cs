@@ -18,9 +18,6 @@ internal sealed class RuleReader(List<FileError> errors)
     /// <summary>The number of rules so far, with lists expanded.</summary>
     private long _count;
 
-    /// <summary>The remarks on rules that may not mean what their author intended.</summary>
-    public List<string> Notes { get; } = [];
-
     /// <param name="topLevel">The file's top-level entries.</param>
     /// <returns>One rule per pair of selectors, or null if the file has no section for rules.</returns>
     public List<RequestedRule>? Read(IEnumerable<YamlEntry> topLevel)
@@ -53,7 +50,6 @@ internal sealed class RuleReader(List<FileError> errors)
         if (errors.Count > known)
             return [];
         var template = new RuleRequest("", "", [.. ports.OfType<string>()]);
-        Notes.AddRange(template.GetNotes().Select(note => $"line {entry.Line}: {note}"));
         _count += (long)origins.Count * targets.Count * sources.Count * template.Count;
         if (_count > RuleSet.MaxRules)
         {

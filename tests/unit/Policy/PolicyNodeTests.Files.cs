@@ -43,23 +43,34 @@ public sealed partial class PolicyNodeTests
     }
 
     [Fact]
-    public async Task Keys_for_anchors_are_accepted_and_a_port_list_in_the_style_of_ufw_is_explained()
+    public async Task Keys_for_anchors_are_accepted()
     {
         const string File = """
             description: The shop
             web_ports: &web [80, 53/udp]
             allow:
               - {from: any, to: shop, ports: *web}
-              - {from: any, to: shop, ports: "500,4500/udp"}
             """;
-        const string Note = "'500,4500/udp' means '500/tcp,4500/udp', .* or '500/udp,4500/udp'";
         await Create("shop", "closed");
 
         var result = await Apply("policy apply", File);
 
-        Assert.Equal((0, 4), (result.Code, (await Node.Catalogue()).Policy.Rules.Count));
-        Assert.Matches($"line 2: no rules are read from the key 'web_ports'.\n.*line 5: {Note}", result.Error);
-        Assert.Matches(Note, (await Run("policy allow any shop 500,4500/udp")).Error);
+        Assert.Equal((0, 2), (result.Code, (await Node.Catalogue()).Policy.Rules.Count));
+        Assert.Contains("line 2: no rules are read from the key 'web_ports'.", result.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("500,4500/udp", "'500/udp,4500/udp' or '500/tcp,4500/udp'")]
+    [InlineData("500,4500/udp,22/tcp", "'500/udp,4500/udp,22/tcp' or '500/tcp,4500/udp,22/tcp'")]
+    public async Task Port_list_in_the_style_of_ufw_is_refused_with_both_spellings(string ports, string spellings)
+    {
+        await Create("shop", "closed");
+
+        var typed = await Run($"policy allow any shop {ports}");
+        var applied = await Apply("policy apply", $$"""allow: [{from: any, to: shop, ports: "{{ports}}"}]""");
+
+        Assert.All([typed, applied], result => Assert.Contains(spellings, result.Error, StringComparison.Ordinal));
+        Assert.Empty((await Node.Catalogue()).Policy.Rules);
     }
 
     [Theory]
