@@ -53,13 +53,6 @@ internal sealed class NodeReload(
         }
     }
 
-    /// <summary>Raises a health condition for each mistake in the configuration that is in use.</summary>
-    public void ReportMistakes() =>
-        daemon.Node.Context.ReadModels.Reported.Set(
-            HealthCodes.Config,
-            [.. daemon.Settings.Mistakes.Select(m => m.ToCondition())]
-        );
-
     /// <summary>Changes the enrolment files and applies them, without rereading the configuration file.</summary>
     public void UpdateEnrolment(Action change)
     {
@@ -85,10 +78,6 @@ internal sealed class NodeReload(
             var changed = SettingCatalog
                 .All.Where(s => next.GetRaw(s).RawText != _activeConfig.GetRaw(s).RawText)
                 .ToList();
-            // A mistake that is already in use must not block a reload, which may be renewing certificates.
-            var added = changed.Select(s => ConfigMistakes.Find(next.GetRaw(s))).OfType<ConfigMistake>().ToList();
-            if (added.Count > 0)
-                return new([.. added.Select(m => m.ToCondition().Message)], [], []);
             var reloadable = changed.Where(s => CanApply(s, next)).ToList();
             var pending = changed.Except(reloadable).ToList();
             var config = pending.Aggregate(next, (values, s) => values.With(_activeConfig.GetRaw(s)));
@@ -103,7 +92,6 @@ internal sealed class NodeReload(
             (daemon.Settings, daemon.Credentials) = (settings, credentials);
             if (credentialsChanged)
                 daemon.Node.System.EventStream.Publish(new CredentialsRenewed());
-            ReportMistakes();
             return new(
                 [],
                 [.. reloadable.Select(s => next.GetRaw(s).ToString()), .. renewed],

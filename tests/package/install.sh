@@ -124,7 +124,7 @@ test_archive_stops_while_a_certificate_has_no_role() {
   expect_upgrade_to_need_roles /usr/local/libexec/ipvland "$ARCHIVE/install"
 }
 
-test_archive_stops_while_a_removed_setting_is_in_use() {
+test_archive_stops_while_a_removed_or_misread_setting_is_in_use() {
   unpack
   install_previous
   cp -r $FILES/previous/daemon/. /usr/local/libexec/ipvland
@@ -132,6 +132,8 @@ test_archive_stops_while_a_removed_setting_is_in_use() {
   echo 'ipvland.addresses.rest = ""' > $CONFIG
   expect_failure "Rename 'rest' to 'cooldown'" "$ARCHIVE/install"
   cmp $FILES/previous/daemon/ipvland /usr/local/libexec/ipvland/ipvland
+  echo 'ipvland.addresses.cooldown = 5' > $CONFIG
+  expect_failure 'does not start with these values' "$ARCHIVE/install"
   echo 'ipvland.addresses.cooldown = 5s' > $CONFIG
   mkdir -p /etc/systemd/system/ipvland.service.d
   echo Environment=IPVLAND_ADDRESSES_REST=10s > /etc/systemd/system/ipvland.service.d/old.conf

@@ -8,7 +8,6 @@ public static class HealthCodes
 {
     // This host
     public const string Fenced = "fenced";
-    public const string Config = "config";
     public const string Collector = "collector";
     public const string Disk = "disk";
     public const string DiskSlow = "disk-slow";

@@ -102,7 +102,6 @@ public static class NodeCommand
         var node = await Composition.Start(settings, () => daemon, docker?.PluginCalled ?? Task.CompletedTask);
         daemon = new DaemonContext(node, settings, started, DateTimeOffset.UtcNow);
         daemon.Reload = new(daemon, config, configFile, data, socket);
-        daemon.Reload.ReportMistakes();
 
         // The runner stops everything in reverse order. The jobs for containers run until the node has stopped.
         await using var jobs = new JobRunner(node);

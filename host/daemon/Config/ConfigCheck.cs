@@ -43,17 +43,14 @@ internal static class ConfigCheck
     {
         var problems = FindProblems(file, environment);
         var config = problems.Count == 0 ? HoconFiles.Load(file, environment) : null;
-        List<string> all = [.. problems, .. FindAcceptedMistakes(file, environment, problems)];
+        List<string> all = [.. problems];
         var unusable = config is null ? null : FindCertificateProblem(config);
         if (unusable is not null)
             all.Add(unusable);
         all.ForEach(error.WriteLine);
         if (config is null || all.Count > 0)
         {
-            var outcome =
-                config is null ? "not start"
-                : unusable is not null ? "not connect to its cluster"
-                : "start, but use such values as written";
+            var outcome = config is null ? "not start" : "not connect to its cluster";
             error.WriteLine($"{all.Count} {(all.Count == 1 ? "error" : "errors")}: ipvland would {outcome}.");
             return InvalidConfigExitCode;
         }
@@ -89,7 +86,7 @@ internal static class ConfigCheck
                 problems.Add(
                     cause is null
                         ? error.Message
-                        : $"{cause.Origin}: {error.Message} {ConfigMistakes.Find(cause)?.Fix}".TrimEnd()
+                        : $"{cause.Origin}: {error.Message} {ConfigMistakes.Find(cause)?.Advice}".TrimEnd()
                 );
             }
 
@@ -100,31 +97,6 @@ internal static class ConfigCheck
         }
 
         return problems;
-    }
-
-    /// <summary>Describes the mistakes whose correction is not already part of an error.</summary>
-    private static IEnumerable<string> FindAcceptedMistakes(
-        string? file,
-        IDictionary environment,
-        IReadOnlyList<string> problems
-    )
-    {
-        try
-        {
-            return ConfigMistakes
-                .FindAll(HoconFiles.Load(file, environment, onUnknown: _ => { }))
-                .Where(m =>
-                    !problems.Any(p =>
-                        p.StartsWith($"{m.Value.Origin}: ", StringComparison.Ordinal)
-                        && p.EndsWith(m.Fix, StringComparison.Ordinal)
-                    )
-                )
-                .Select(m => m.ToCondition().Message);
-        }
-        catch (ConfigException)
-        {
-            return []; // The file is unreadable, which is one of the problems.
-        }
     }
 
     private static string? FindCertificateProblem(SettingValues config)

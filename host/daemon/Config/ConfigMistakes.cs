@@ -11,28 +11,22 @@ public sealed record ConfigMistake(SettingValue Value, string Problem, string Fi
         " If ipvland has run with this value, first stop it and move the directory that was created, or it starts "
         + "with an empty journal.";
 
-    public HealthCondition ToCondition() =>
-        HealthCondition.Warning(
-            HealthCodes.Config,
-            $"{Value.Origin}: {Value} {Problem}",
-            Value.Setting == HostKeys.Data ? Fix + MoveData : Fix
-        ) with
-        {
-            Check = HealthCodes.Config,
-        };
+    /// <summary>The correction, and what must precede it.</summary>
+    public string Advice => Value.Setting == HostKeys.Data ? Fix + MoveData : Fix;
 }
 
 /// <summary>Finds values written in the syntax of another format, such as a shell script or an INI file.</summary>
-/// <remarks>
-/// Many of them are valid HOCON. The daemon uses them as written, because a corrected data directory would have no
-/// journal. It raises a health condition, and <c>check-config</c> fails.
-/// </remarks>
+/// <remarks>Many of them are valid HOCON, so only this check keeps the daemon from using them.</remarks>
 internal static partial class ConfigMistakes
 {
     private const string Quotes = "'\"`´‘’‚‛“”„‟«»‹›";
 
-    public static IReadOnlyList<ConfigMistake> FindAll(SettingValues config) =>
-        [.. SettingCatalog.All.Select(s => Find(config.GetRaw(s))).OfType<ConfigMistake>()];
+    /// <exception cref="ConfigException">A value would be misread.</exception>
+    public static void ThrowIfAny(SettingValues config)
+    {
+        if (SettingCatalog.All.Select(s => Find(config.GetRaw(s))).FirstOrDefault(m => m is not null) is { } mistake)
+            throw new ConfigException($"{mistake.Value} {mistake.Problem}.", mistake.Value.Setting);
+    }
 
     /// <returns>The first mistake in the value, or null if it has none.</returns>
     public static ConfigMistake? Find(SettingValue value) =>

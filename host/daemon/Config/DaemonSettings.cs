@@ -108,9 +108,6 @@ public sealed record DaemonSettings(
     /// <summary>How long the journal keeps history, or null to keep all of it.</summary>
     public TimeSpan? JournalKeep { get; init; }
 
-    /// <summary>The values that are in use as written, although they were probably meant differently.</summary>
-    public IReadOnlyList<ConfigMistake> Mistakes { get; private init; } = [];
-
     public string JournalPath => Path.Combine(Data, "journal.db");
 
     /// <param name="data">The --data option, or null to use the configured value.</param>
@@ -119,7 +116,7 @@ public sealed record DaemonSettings(
     public static DaemonSettings Read(SettingValues config, string? data, string? socket)
     {
         config = config.With(HostKeys.Data, data, "--data").With(ApiKeys.Socket, socket, "--socket");
-        var mistakes = ConfigMistakes.FindAll(config);
+        ConfigMistakes.ThrowIfAny(config);
         var manual = EnrolledSettings.FindManualSetting(config);
         (config, var enrolment) = EnrolledSettings.Apply(config);
         var host = config.Get(HostKeys.Name) ?? Environment.MachineName;
@@ -139,7 +136,6 @@ public sealed record DaemonSettings(
             journal
         )
         {
-            Mistakes = mistakes,
             Enrolment = enrolment,
             Identity = IdentityRecord.Read(config.Get(HostKeys.Data)) ?? IdentityRecord.Empty,
             ManualSetting = manual,

@@ -64,7 +64,6 @@ internal static class HealthChecks
         .. OfFeatures(c => c.After is not null),
         new("container-rules", InDoctor, async c => await ContainerRuleChecks.Run(c.View)),
         new("conntrack", InDoctor, async c => await TrackingChecks.Run(c.View)),
-        new("config", Offline, c => c.Settings.Mistakes.Select(m => m.ToCondition())),
     ];
 
     /// <summary>Runs the checks of the selected groups, which updates their health conditions.</summary>

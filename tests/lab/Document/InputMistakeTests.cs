@@ -7,19 +7,6 @@ namespace IpvlanActors.Tests.Lab.Document;
 public class InputMistakeTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
 {
     [LabFact]
-    public async Task Daemon_starts_and_reloads_with_a_duration_without_a_unit_and_warns()
-    {
-        await Host.Daemon.Stop();
-        Host.Daemon.Config = Host.Daemon.Config with { ExtraSettings = "addresses.block-cooldown = 120" };
-        await Host.Daemon.Start();
-
-        await Eventually.Holds(async () => Assert.Equal("ready", (await Host.Ctl.Status()).State), 10, Host);
-        var condition = Assert.Single((await Host.Ctl.Status()).Conditions, c => c.Code == "config");
-        Assert.Contains("block-cooldown = \"120s\"", condition.Advice, StringComparison.Ordinal);
-        Assert.Equal("configuration unchanged", await Host.Ctl.RunChecked("reload"));
-    }
-
-    [LabFact]
     public async Task Apply_names_the_request_limit_instead_of_an_unreachable_daemon()
     {
         var file = Path.Combine(Host.Daemon.Data, "large.yaml");

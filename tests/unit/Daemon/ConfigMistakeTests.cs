@@ -34,7 +34,7 @@ public sealed class ConfigMistakeTests : IDisposable
     [InlineData("cluster.probe.interval", "200", "200", "200ms to keep it")]
     [InlineData("cluster.bind", "127.0.0.010", "127.0.0.010", "is read as 127.0.0.8")]
     [InlineData("web.bind", "\"[::1]:80\"", "[::1]:80", "is read as ::1")]
-    public void Mistake_fails_the_check_but_the_daemon_uses_it_as_written(
+    public void Mistake_stops_the_start(
         string key,
         string text,
         string used,
@@ -43,10 +43,10 @@ public sealed class ConfigMistakeTests : IDisposable
     {
         var (code, errors) = Check($"{key} = {text}");
 
-        Assert.Equal((2, "1 error: ipvland would start, but use such values as written."), (code, errors[1]));
+        Assert.Equal((2, "1 error: ipvland would not start."), (code, errors[1]));
         Assert.StartsWith($"{_file}:1: ipvland.{key} = {used} ", errors[0], StringComparison.Ordinal);
         Assert.Contains(fix, errors[0], StringComparison.Ordinal);
-        Assert.Equal(used, Assert.Single(Read().Mistakes).Value.Text);
+        Assert.Throws<ConfigException>(() => Read());
     }
 
     [Theory]
@@ -92,7 +92,7 @@ public sealed class ConfigMistakeTests : IDisposable
     public void Overridden_mistake_is_not_reported_by_the_daemon()
     {
         Check("data = '/srv/x'");
-        Assert.Empty(Read(data: "/srv/y").Mistakes);
+        Assert.Equal("/srv/y", Read(data: "/srv/y").Data);
     }
 
     [Theory]

@@ -76,21 +76,10 @@ public sealed class ReloadTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Mistake_in_use_stays_a_warning_and_only_a_new_one_fails_the_reload()
+    public void Misread_value_fails_the_reload()
     {
-        const string Mistakes = "ipvland.addresses.cooldown = 120\nipvland.cluster.advertise = eth0;\n";
-        File.WriteAllText(Conf, Tls + Mistakes);
-        _daemon.Reload = new(_daemon, HoconFiles.Load(Conf, new Dictionary<string, string>()), Conf, _folder, null);
-        var reported = _daemon.Node.Context.ReadModels.Reported;
-
-        Assert.Single(Reload(Mistakes + "ipvland.log.level = ERROR").Applied);
-        Assert.Equal([false, false], reported.Get("config").Select(c => c.IsError));
-        var problem = Assert.Single(Reload(Mistakes + "ipvland.addresses.block-cooldown = 60").Problems);
+        var problem = Assert.Single(Reload("ipvland.addresses.block-cooldown = 60").Problems);
         Assert.Contains("block-cooldown = 60 has no unit", problem, StringComparison.Ordinal);
-
-        var corrected = Reload("ipvland.addresses.cooldown = 120s\nipvland.cluster.advertise = \"eth0;\"");
-        Assert.Equal(["ipvland.addresses.cooldown"], corrected.PendingRestart);
-        Assert.Contains("cooldown = 120", Assert.Single(reported.Get("config")).Text, StringComparison.Ordinal);
     }
 
     [Fact]
