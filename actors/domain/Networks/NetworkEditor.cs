@@ -85,6 +85,9 @@ public static class NetworkEditor
         return definition with
         {
             Subnets = isFirst ? [.. kept, .. definition.Subnets] : [.. definition.Subnets, .. kept],
+            Options = Protection
+                .FindOmitted(current.Options, definition.Options)
+                .Aggregate(definition.Options, (all, o) => all.Add(o.Key, o.GetRawValue(current.Options)!)),
         };
     }
 
@@ -270,7 +273,7 @@ public sealed record NetworkChange
 
     /// <summary>
     /// Makes a network match a definition. If that enables an address family without naming a subnet of it, the network
-    /// keeps its subnets of that family.
+    /// keeps its subnets of that family. It also keeps the <see cref="Protection"/> that the definition omits.
     /// </summary>
     public static NetworkChange ReplaceWith(NetworkRequest definition) => new() { Definition = definition };
 }

@@ -12,6 +12,7 @@ public sealed class ApplyPlanner
 
     private readonly List<ApplyStep> _steps = [];
     private readonly List<Refusal> _errors = [];
+    private readonly List<string> _warnings = [];
     private readonly DesiredNetworks _desired;
     private readonly DefaultPools _pools;
     private RegistryState _state;
@@ -52,7 +53,7 @@ public sealed class ApplyPlanner
                 Refuse(name, RefusalCodes.NetworkUnknown, "it is external, but does not exist. Create it first.");
         }
 
-        return new([.. _steps.OrderBy(s => s.Action)], kept, [.. _errors]);
+        return new([.. _steps.OrderBy(s => s.Action)], kept, [.. _errors]) { Warnings = [.. _warnings] };
     }
 
     private NetworkId? Find(string name) => _state.FindByName(name);
@@ -135,6 +136,11 @@ public sealed class ApplyPlanner
             return;
         }
 
+        _warnings.AddRange(
+            from option in Protection.FindOmitted(current.Options, definition.Options)
+            select $"network {current.Name}: it keeps {option.Format(current.Options)}, which its definition omits. "
+                + $"To remove that, specify {option.Key}={option.Default}."
+        );
         definition = WithRuntimeLabels(owner is null ? definition : WithProject(definition), current);
         var (next, invalid) = NetworkEditor.Apply(current, NetworkChange.ReplaceWith(definition));
         if (next is null)

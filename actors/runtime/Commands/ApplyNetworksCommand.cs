@@ -83,6 +83,7 @@ internal sealed class ApplyNetworksHandler(CommandContext context)
                     .GetWarnings(step.Network, step.Spec, context.Node)
                     .Select(w => FormatWarning(step, w))
             )
+            .Concat(plan.Warnings)
             .ToList();
         if (!command.IsDryRun && await Execute([.. GetChanges(plan)], warnings) is { } failure)
             return failure;

@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using IpvlanActors.Ctl.Yaml;
+using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Ctl.Commands;
 
@@ -23,15 +25,36 @@ internal static class NetworkExportCommand
             .With(names, at)
             .WithAction(globals, s =>
                 TimeFlags.Parse(s.Get(at)) is { } time
-                    ? s.SendAndHandle(
-                        HttpMethod.Get,
-                        $"v1/history/definitions?at={TimeArgument.Format(time)}",
-                        null,
-                        body => PrintPast(s, s.Parsed.GetValue(names) ?? [], Session.Read(body, c => c.PastDefinitions))
-                    )
+                    ? RunInPast(s, s.Parsed.GetValue(names) ?? [], TimeArgument.Format(time))
                     : Run(s, s.Parsed.GetValue(names) ?? [])
             );
     }
+
+    private static async Task<int> RunInPast(Session session, string[] names, string time)
+    {
+        var present = await session.Send(HttpMethod.Get, Path);
+        return present is not NodeCallSuccess(var current)
+            ? session.ReportError(present)
+            : await session.SendAndHandle(HttpMethod.Get, $"v1/history/definitions?at={time}", null, body =>
+            {
+                var networks = Session.Read(current, c => c.IReadOnlyListCreateNetworkRequest);
+                var past = Session.Read(body, c => c.PastDefinitions);
+                return PrintPast(session, names, past with { Networks = [.. past.Networks.Select(StateOpenness)] });
+
+                // Otherwise apply would keep the protection that was added since.
+                CreateNetworkRequest StateOpenness(CreateNetworkRequest network)
+                {
+                    var options = GetOptions(network);
+                    var added = Protection
+                        .FindOmitted(GetOptions(networks.FirstOrDefault(n => n.Name == network.Name)), options)
+                        .Select(option => KeyValuePair.Create(option.Key, option.Default));
+                    return network with { Options = options.AddRange(added) };
+                }
+            });
+    }
+
+    private static ImmutableSortedDictionary<string, string> GetOptions(CreateNetworkRequest? network) =>
+        ImmutableSortedDictionary.CreateRange(StringComparer.Ordinal, network?.Options?.AsEnumerable() ?? []);
 
     private static int PrintPast(Session session, string[] names, PastDefinitions past)
     {

@@ -62,7 +62,9 @@ internal sealed partial class ScheduleRun
         var listing = new SortedDictionary<string, string>(StringComparer.Ordinal);
         foreach (var network in await Get<IReadOnlyList<CreateNetworkRequest>>(Members[0], "v1/definitions"))
         {
-            var options = new SortedDictionary<string, string>(network.Options!.ToDictionary(), StringComparer.Ordinal);
+            // An undo spells out the defaults of these options.
+            var stated = network.Options!.Where(o => (o.Key, o.Value) is not (("policy", "open") or ("encrypted", "off")));
+            var options = new SortedDictionary<string, string>(stated.ToDictionary(), StringComparer.Ordinal);
             listing[network.Name] = JsonSerializer.Serialize(network with { Labels = null, Options = options });
         }
 

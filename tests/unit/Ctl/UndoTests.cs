@@ -38,6 +38,22 @@ public sealed class UndoTests : IAsyncLifetime
         await _host.DisposeAsync();
     }
 
+    [Fact]
+    public async Task Only_a_file_that_says_so_opens_a_closed_network()
+    {
+        await File.WriteAllTextAsync(_file, await Run("network export web"));
+        var then = await GetTime();
+        await Run("network update -o policy=closed web");
+
+        var silent = await Tool.Run($"apply -f {_file}", Socket);
+        Assert.Matches("network web: it keeps policy=closed.*specify policy=open", silent.Error);
+        Assert.Matches("policy: .?closed", await Run("network export web"));
+
+        await File.WriteAllTextAsync(_file, await Run($"network export web --at {then}"));
+        await Run($"apply -f {_file}");
+        Assert.Matches("policy: .?open", await Run("network export web"));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
