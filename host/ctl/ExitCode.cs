@@ -12,4 +12,7 @@ internal static class ExitCode
     public const int Usage = 2;
 
     public const int Unreachable = 3;
+
+    /// <summary>A withdrawal of access is recorded, but a host may still admit what it should stop.</summary>
+    public const int NotInForce = 4;
 }

@@ -85,7 +85,8 @@ internal static class AccessCommands
         bool isExact
     )
     {
-        var lookup = new HolderLookup(session, isRevoking: method == HttpMethod.Put);
+        var isRevoking = method == HttpMethod.Put;
+        var lookup = new HolderLookup(session, isRevoking);
         await lookup.Load();
         if (lookup.Failure is NodeCallUnreachable unreachable)
             return session.ReportError(unreachable);
@@ -115,7 +116,7 @@ internal static class AccessCommands
                 if (note is null)
                     return session.Print(session.Json ? "" : line);
 
-                rollout.Add(Session.Read(body, c => c.AccessResult).PendingHosts);
+                rollout.Add(Session.Read(body, c => c.AccessResult).PendingHosts, withdraws: isRevoking);
                 session.WriteNote(note);
                 return session.Print(session.Json ? JsonText.Format(body) : line);
             });

@@ -252,7 +252,7 @@ internal sealed class ApplyCommand
         session.Render(body, session.Json, c => c.ApplyReply, ApplyFormatter.Write);
         var reply = Session.Read(body, c => c.ApplyReply);
         if (!reply.DryRun)
-            rollout.Add(reply.PendingHosts);
+            rollout.Add(reply.PendingHosts, [.. reply.Networks.SelectMany(n => n.Changes)]);
         if (session.Json)
             return ExitCode.Success;
         foreach (var warning in reply.Warnings)

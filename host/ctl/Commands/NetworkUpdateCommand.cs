@@ -102,8 +102,8 @@ internal sealed class NetworkUpdateCommand
             JsonSerializer.SerializeToUtf8Bytes(BuildRequest(session), ContractJson.Default.UpdateNetworkRequest),
             body =>
             {
-                if (!session.Get(_dryRun))
-                    rollout.Add(Session.Read(body, c => c.NetworkUpdateResult).PendingHosts);
+                if (!session.Get(_dryRun) && Session.Read(body, c => c.NetworkUpdateResult) is var update)
+                    rollout.Add(update.PendingHosts, update.Changes);
                 return session.Render(
                     body,
                     session.Json,

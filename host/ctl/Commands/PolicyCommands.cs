@@ -45,7 +45,7 @@ internal static class PolicyCommands
                     session.Render(body, session.Json, c => c.RuleChanges, (c, page) => Write(c, request.DryRun, page));
                 var changes = Session.Read(body, c => c.RuleChanges);
                 if (!request.DryRun)
-                    rollout.Add(changes.PendingHosts);
+                    rollout.Add(changes.PendingHosts, withdraws: request.Prune || request.Remove is [_, ..]);
 
                 // The JSON output, if it is printed, includes the notes.
                 if (session.Json && !isQuiet)

@@ -1,9 +1,12 @@
+using IpvlanActors.Domain.Networks;
+
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>Tells the user on which hosts a command's change is not in force, and implements --require-all.</summary>
 internal sealed class RolloutReport
 {
     private readonly List<PendingHost> _pending = [];
+    private bool _hasPendingWithdrawal;
 
     /// <summary>Gives a verb the flag, and an action that finally reports the hosts that it has added.</summary>
     public static Verb Attach(Verb verb, GlobalOptions globals, Func<Session, RolloutReport, Task<int>> run)
@@ -16,11 +19,21 @@ internal sealed class RolloutReport
             .WithAction(globals, async session =>
             {
                 var report = new RolloutReport();
-                return Math.Max(await run(session, report), report.Write(session, session.Get(flag)));
+                var (code, rollout) = (await run(session, report), report.Write(session, session.Get(flag)));
+                return code == ExitCode.Success ? rollout : code;
             });
     }
 
-    public void Add(IReadOnlyList<PendingHost> hosts) => _pending.AddRange(hosts);
+    /// <param name="withdraws">Whether the change may stop traffic or callers that these hosts still admit.</param>
+    public void Add(IReadOnlyList<PendingHost> hosts, bool withdraws)
+    {
+        _pending.AddRange(hosts);
+        _hasPendingWithdrawal |= withdraws && hosts.Count > 0;
+    }
+
+    /// <summary>Adds the result of changing networks. Without changes, it may repeat an earlier withdrawal.</summary>
+    public void Add(IReadOnlyList<PendingHost> hosts, IReadOnlyList<NetworkChangeDetail> changes) =>
+        Add(hosts, changes.Count == 0 || changes.Any(c => Protection.Withdraws(c.Subject, c.Before, c.After)));
 
     private int Write(Session session, bool requiresAll)
     {
@@ -33,14 +46,18 @@ internal sealed class RolloutReport
                 + " 'ipvlanctl status' shows this until it is applied."
             )
             .ToList();
+        var code =
+            requiresAll && lines.Count > 0 ? ExitCode.Refused
+            : _hasPendingWithdrawal ? ExitCode.NotInForce
+            : ExitCode.Success;
         foreach (var line in lines)
         {
-            if (requiresAll)
-                session.ReportError(line, RefusalCodes.ChangeIncomplete, ExitCode.Refused);
+            if (code != ExitCode.Success)
+                session.ReportError(line, RefusalCodes.ChangeIncomplete, code);
             else if (!session.Json)
                 session.WriteNote(line);
         }
 
-        return requiresAll && lines.Count > 0 ? ExitCode.Refused : ExitCode.Success;
+        return code;
     }
 }

@@ -76,6 +76,8 @@ internal sealed partial class ScheduleRun
         async Task<ShellResult> Attempt()
         {
             result = await host.Ctl.Run(command);
+            if (result.ExitCode == Support.Ctl.NotInForce) // The change is recorded, and the error names the hosts.
+                result = result with { ExitCode = Support.Ctl.Success };
             if (result.ExitCode != Support.Ctl.Success && doubt is not null)
                 _doubts.Add(doubt);
             return result;
@@ -90,12 +92,12 @@ internal sealed partial class ScheduleRun
     {
         var result = await RunCommand(host, command, doubt: doubt);
         var isRepeatable = !command.StartsWith("policy rm", StringComparison.Ordinal);
-        if (IsUndisturbed && isRepeatable && IsUnconfirmed())
+        if (IsUndisturbed && isRepeatable && IsUnconfirmed(result))
         {
             await Require("liveness", Bound.Change, async () =>
             {
                 result = await RunCommand(host, command, doubt: doubt);
-                return IsUnconfirmed() ? $"{host.Name} gets no confirmation for {Describe(result)}" : null;
+                return IsUnconfirmed(result) ? $"{host.Name} gets no confirmation for {Describe(result)}" : null;
             });
         }
 
@@ -104,7 +106,8 @@ internal sealed partial class ScheduleRun
             _machines.Where(m => hasFailed || m.Damage.Count > 0 || words.Contains(m.Name)).Select(m => m.Name)
         );
         return result;
-
-        bool IsUnconfirmed() => result.Err.Contains("may not be in force", StringComparison.Ordinal);
     }
+
+    private static bool IsUnconfirmed(ShellResult result) =>
+        result.Err.Contains("may not be in force", StringComparison.Ordinal);
 }

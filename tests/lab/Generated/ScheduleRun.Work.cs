@@ -266,7 +266,7 @@ internal sealed partial class ScheduleRun
 
         var spelling = Pick(random, name, $"B{name[1..]}", $"{name}.ipvland");
         var result = await RunCommand(host, $"access revoke {spelling}");
-        if (result is { ExitCode: Support.Ctl.Success, Err: "" } && await Works())
+        if (result.ExitCode == Support.Ctl.Success && !IsUnconfirmed(result) && await Works())
             Report(new("passed", $"{name} still works after {Describe(result)}"));
         return Describe(result);
 

@@ -13,6 +13,7 @@ public sealed class Ctl(DaemonProcess daemon)
     public const int Success = 0;
     public const int Refused = 1;
     public const int Unreachable = 3;
+    public const int NotInForce = 4;
 
     /// <summary>The daemon's own version, unless only its daemon was built.</summary>
     public string Program =>

@@ -6,6 +6,8 @@ namespace IpvlanActors.Tests.Unit.Ctl;
 /// <summary>Tests how ipvlanctl reports where a change is in force.</summary>
 public sealed class RolloutReportTests : IDisposable
 {
+    private const string Update = "network update -o policy=closed shop";
+
     private const string Pending = """
         "pendingHosts": [
           {"host": "h2", "state": "unreachable", "reason": "is unreachable"},
@@ -20,10 +22,10 @@ public sealed class RolloutReportTests : IDisposable
 
     public static TheoryData<string> Changes =>
         [
-            "network update -o policy=closed shop",
+            Update,
             "policy allow any shop 80",
             "policy rm any shop",
-            "access revoke billing",
+            "access revoke --exact billing",
             "access allow billing",
             "apply -f FILE",
         ];
@@ -31,16 +33,37 @@ public sealed class RolloutReportTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Theory]
-    [MemberData(nameof(Changes))]
-    public async Task Pending_hosts_are_named_and_fail_the_command_only_on_request(string line)
+    [InlineData("policy allow any shop 80", "", 0)]
+    [InlineData("policy rm any shop", "", 4)]
+    [InlineData("access allow billing", "", 0)]
+    [InlineData("access revoke --exact billing", "", 4)]
+    [InlineData("apply -f FILE", "", 4)]
+    [InlineData(Update, "", 4)]
+    [InlineData(Update, "policy open closed", 4)]
+    [InlineData(Update, "policy closed open", 0)]
+    [InlineData(Update, "encrypted off on", 4)]
+    [InlineData(Update, "host_access true false", 4)]
+    [InlineData(Update, "nat_allow a,b b", 4)]
+    [InlineData(Update, "nat_allow a a,b", 0)]
+    [InlineData(Update, "mtu 1400 1300", 0)]
+    public async Task Pending_hosts_fail_a_withdrawal_and_other_changes_only_on_request(
+        string line,
+        string change,
+        int code
+    )
     {
         const string Text = "the change is recorded, but may not be in force on h2, h3: each is unreachable.";
-        await using var node = await StartNode(Pending);
+        await using var node = await StartNode(
+            Pending,
+            change.Split(' ') is [var subject, var before, var after]
+                ? $$"""{"subject": "{{subject}}", "before": "{{before}}", "after": "{{after}}", "effect": "immediate"}"""
+                : ""
+        );
 
         var (plain, strict) = (await Run(node.Socket, line), await Run(node.Socket, $"{line} --require-all"));
 
-        Assert.Equal((0, 1, plain.Out), (plain.Code, strict.Code, strict.Out));
-        Assert.Contains($"ipvlanctl: note: {Text}", plain.Error, StringComparison.Ordinal);
+        Assert.Equal((code, 1, plain.Out), (plain.Code, strict.Code, strict.Out));
+        Assert.Contains($"ipvlanctl: {(code == 0 ? "note: " : "")}{Text}", plain.Error, StringComparison.Ordinal);
         Assert.Matches($@"ipvlanctl: {Text}.*\[change-incomplete\]", strict.Error);
     }
 
@@ -87,11 +110,12 @@ public sealed class RolloutReportTests : IDisposable
     }
 
     /// <summary>Starts a node whose one response has the fields of every command's reply.</summary>
-    private static async Task<FakeNode> StartNode(string pending)
+    private static async Task<FakeNode> StartNode(string pending, string change = "")
     {
         var body = $$"""
-            { {{pending}} "id": "a", "name": "shop", "revision": 1, "changes": [], "warnings": [], "added": [],
-              "removed": [], "holder": "billing", "project": "default", "dryRun": false, "networks": [], "kept": 0 }
+            { {{pending}} "id": "a", "name": "shop", "revision": 1, "changes": [{{change}}], "warnings": [],
+              "added": [], "removed": [], "holder": "billing", "project": "default", "dryRun": false, "networks": [],
+              "kept": 0 }
             """;
         var node = await FakeNode.Start();
         foreach (var route in (string[])["PATCH /v1/networks/shop", "POST /v1/policy/rules", "POST /v1/apply"])
