@@ -71,7 +71,7 @@ internal static class AccessCommands
                 "A name, a profile's file, or the SHA-256 of one certificate or token. For a profile or an existing "
                 + $"revocation, any letter case and the first {HolderSpellings.MinPrefixLength} or more digits suffice",
         };
-        var exact = Flags.Switch("--exact", "Use HOLDER as it is, even if it resembles another name");
+        var exact = Flags.Switch("--exact", "Use HOLDER as it is. Revoking a token or a certificate from files needs this");
         return RolloutReport.Attach(verb.With(holder, exact), globals, (s, rollout) =>
             s.CatchInvalidResponse(() => Change(s, rollout, method, s.Get(holder), s.Get(exact)))
         );
@@ -93,9 +93,6 @@ internal static class AccessCommands
         var holders = lookup.Resolve(text, isExact);
         if (holders is not [var holder])
         {
-            // The text may be the exact name of a token, which must not stay valid because profiles resemble it.
-            if (method == HttpMethod.Put && HolderSpellings.IsPlainName(text))
-                return await Send(text, HolderLookup.DescribeAmbiguous(text, holders));
             return session.ReportError(
                 $"'{text}' matches {string.Join(" and ", holders)}. Specify one of them, or add --exact",
                 RefusalCodes.ReferenceAmbiguous,
@@ -103,6 +100,8 @@ internal static class AccessCommands
             );
         }
 
+        if (isRevoking && !isExact && lookup.ExplainMismatch(holder) is { } mismatch)
+            return session.ReportError(mismatch, RefusalCodes.RequestInvalid, ExitCode.Refused);
         if (lookup.FindNamesake(text, isExact) is not { } namesake)
             return await Send(holder, lookup.Describe(text, holder));
         var code = await Send(text, note: null);

@@ -6,8 +6,8 @@ namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>
 /// Translates the argument of <c>access revoke</c> or <c>allow</c> into the exact holder that the API expects, and
-/// describes what it matches. The cluster has no record of tokens or of certificates from files, so an argument that
-/// matches nothing is passed on unchanged.
+/// describes what it matches. The cluster has no record of tokens or of certificates from files, so it cannot tell
+/// their names from a typing error, and revokes them only with <c>--exact</c>.
 /// </summary>
 internal sealed class HolderLookup(Session session, bool isRevoking)
 {
@@ -61,10 +61,12 @@ internal sealed class HolderLookup(Session session, bool isRevoking)
             : $"'{text}' matches the revocation of {text} and the revocation of {namesake}. To lift only the first, "
                 + "add --exact.";
 
-    /// <summary>Describes the revocation of a text that resembles several holders, and so applies to none.</summary>
-    public static string DescribeAmbiguous(string text, IReadOnlyList<string> holders) =>
-        $"'{text}' resembles {string.Join(" and ", holders)}, which are NOT revoked: specify each of them exactly. "
-        + $"Only tokens and certificates from files that are named exactly '{text}' are revoked.";
+    /// <summary>Returns why revoking this holder may have no effect, or null if it is a profile or a host.</summary>
+    public string? ExplainMismatch(string holder) =>
+        DescribeCertificates(holder).Count > 0
+            ? null
+            : $"no profile or host matches '{holder}'{Suggest(holder)} Nothing was revoked. For a token or a "
+                + "certificate from files, specify its exact name or full SHA-256, and add --exact.";
 
     /// <summary>Describes the effect of a change that the daemon has accepted.</summary>
     public string Describe(string text, string holder)
@@ -81,14 +83,20 @@ internal sealed class HolderLookup(Session session, bool isRevoking)
             return $"'{text}' matches {string.Join(" and ", matches)}.{advice}";
         }
 
-        var suggestion = CommandSuggestions.ForName(holder, Known.Where(k => !HolderSpellings.IsFingerprint(k)));
-        var end = suggestion.Length > 0 ? suggestion : ".";
+        var end = Suggest(holder);
         return isRevoking
             ? $"no profile or host matches '{holder}'{end} It is now on the revocation list, which affects only tokens "
                 + "and certificates from files with exactly this name or full SHA-256. See 'ipvlanctl access "
                 + "credentials' for the profiles."
             : $"no revocation matches '{holder}'{end} See 'ipvlanctl access ls'.";
     }
+
+    /// <summary>Returns the end of a sentence, with a similar name if there is one.</summary>
+    private string Suggest(string holder) =>
+        CommandSuggestions.ForName(holder, Known.Where(k => !HolderSpellings.IsFingerprint(k)))
+            is { Length: > 0 } suggestion
+            ? suggestion
+            : ".";
 
     private IReadOnlyList<string> Resolve(string text, bool isExact, IReadOnlyList<string> known)
     {

@@ -27,7 +27,9 @@ public sealed class Ctl(DaemonProcess daemon)
     public async Task<string> RunChecked(string line)
     {
         var result = await Run(line);
-        return result.ExitCode == Success ? result.Out.Trim() : throw new LabException($"{result}\n{daemon.LogTail()}");
+        return result.ExitCode is Success or NotInForce // Tests wait for a change's effect themselves.
+            ? result.Out.Trim()
+            : throw new LabException($"{result}\n{daemon.LogTail()}");
     }
 
     public Task<NodeStatus> Status() => Read<NodeStatus>("v1/status");

@@ -331,14 +331,14 @@ public sealed class ProfileTests : IAsyncLifetime
         }
 
         await AssertChange("allow billing", "billing", "no revocation matches 'billing'");
-        await AssertChange("revoke biling", "biling", "no profile or host matches 'biling'; did you mean billing?");
-        await AssertChange($"revoke {hash[..4]}", hash[..4], "no profile or host matches");
+        await Fail("access revoke biling", "no profile or host matches 'biling'; did you mean billing?");
+        await Fail($"access revoke {hash[..4]}", "add --exact");
         await AssertChange("revoke --exact Billing", "Billing", "no profile or host matches");
         await Succeed($"access issue BILLING --out {GetPath("upper")}");
         await Fail("access revoke CN=bilLing", "matches BILLING and billing");
-        await AssertChange("revoke bilLing", "bilLing", "resembles BILLING and billing, which are NOT revoked");
+        await Fail("access revoke bilLing", "matches BILLING and billing");
         Assert.Equivalent(
-            (string[])["biling", hash[..4], "Billing", "bilLing"],
+            (string[])["Billing"],
             _second.Host.ReadModels.Catalogue.Current.Revoked.Keys,
             strict: true
         );

@@ -51,7 +51,7 @@ public sealed class IdentityFailureTests : HalfFailureTestBase
             );
 
             await Swap(cluster, copy, original);
-            await Eventually.Holds(() => original.Ctl.RunChecked("access revoke any"), 60, original);
+            await Eventually.Holds(() => original.Ctl.RunChecked("access revoke --exact any"), 60, original);
             Assert.Equal(id, (await original.Ctl.Status()).HostId);
         }
         finally
@@ -160,10 +160,10 @@ public sealed class IdentityFailureTests : HalfFailureTestBase
             var others = cluster.Hosts.Except([old]).ToList();
             await old.Daemon.SetSuspended(true);
             await cluster.SetBrokenPaths([.. others.SelectMany(h => new BrokenPath[] { new(old, h), new(h, old) })]);
-            await Eventually.Holds(() => others[0].Ctl.RunChecked("access revoke first"), 60, [.. others]);
+            await Eventually.Holds(() => others[0].Ctl.RunChecked("access revoke --exact first"), 60, [.. others]);
 
             await old.Daemon.SetSuspended(false);
-            var stale = old.Ctl.Run("access revoke stale");
+            var stale = old.Ctl.Run("access revoke --exact stale");
 
             await Eventually.IsTrue(
                 () => old.Daemon.Log.Contains("without the registry role", StringComparison.Ordinal),
@@ -171,7 +171,7 @@ public sealed class IdentityFailureTests : HalfFailureTestBase
                 30,
                 old
             );
-            await others[0].Ctl.RunChecked("access revoke second");
+            await others[0].Ctl.RunChecked("access revoke --exact second");
             Assert.All(others, h =>
                 Assert.DoesNotContain("took over the registry", h.Daemon.Log, StringComparison.Ordinal)
             );
@@ -179,7 +179,7 @@ public sealed class IdentityFailureTests : HalfFailureTestBase
             await cluster.SetBrokenPaths([]);
             await stale;
             await cluster.WaitUntilSettled();
-            await Eventually.Holds(() => old.Ctl.RunChecked("access revoke third"), 60, old);
+            await Eventually.Holds(() => old.Ctl.RunChecked("access revoke --exact third"), 60, old);
             await Eventually.IsTrue(
                 () => old.Daemon.Log.Contains("rejoining with the registry role", StringComparison.Ordinal),
                 "the old host does not regain its role",

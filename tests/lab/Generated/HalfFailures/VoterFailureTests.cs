@@ -22,7 +22,7 @@ public sealed class VoterFailureTests : HalfFailureTestBase
             var join = await cluster.H1.GetJoinCommand("init");
             await LabCluster.Enrol(join, voters[1..]);
             await cluster.WaitUntilSettled(voters);
-            await cluster.H1.Ctl.RunChecked("access revoke nobody");
+            await cluster.H1.Ctl.RunChecked("access revoke --exact nobody");
             await cluster.H1.Ctl.RunChecked("access allow nobody");
             await Eventually.IsTrue(
                 () => voters.Select(h => ReadStreams(h, view => view.Scan(0).Count())).Distinct().Count() == 1,
