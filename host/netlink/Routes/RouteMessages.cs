@@ -23,14 +23,13 @@ internal static class RouteMessages
             prepends ? Nl.NLM_F_CREATE : (ushort)(Nl.NLM_F_CREATE | Nl.NLM_F_EXCL),
             sequence
         );
-        writer.Header(
-            Header(
-                route,
-                route is { Kind: RouteKind.Unicast, NextHop: null }
-                    ? Rtnetlink.RT_SCOPE_LINK
-                    : Rtnetlink.RT_SCOPE_UNIVERSE
-            )
-        );
+
+        // Docker avoids a subnet for its next bridge only if the host's route to it has link scope.
+        var isOnLink =
+            route
+            is { Kind: RouteKind.Unicast, NextHop: null }
+                or { Kind: RouteKind.Unreachable, Metric: Ownership.PoolUnreachableMetric };
+        writer.Header(Header(route, isOnLink ? Rtnetlink.RT_SCOPE_LINK : Rtnetlink.RT_SCOPE_UNIVERSE));
         writer.Address(Rtnetlink.RTA_DST, route.Destination.First);
         if (route.NextHop is { } hop && hop.Family == route.Destination.Family)
             writer.Address(Rtnetlink.RTA_GATEWAY, hop);

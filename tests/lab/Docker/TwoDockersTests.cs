@@ -13,7 +13,10 @@ public sealed class TwoDockersTests() : DockerClusterTestBase(autoCreate: false)
     {
         await H1.Ctl.RunChecked("network create --subnet=10.7.0.0/24 -o parent=eth0 -o ipvlan_mode=l3 blue");
         await Dockers[0]
-            .RunChecked("network create -d ipvland --ipam-driver ipvland -o network=blue --ipam-opt network=blue blue");
+            .RunChecked(
+                "network create -d ipvland --ipam-driver ipvland --subnet 10.7.0.0/24 -o network=blue "
+                    + "--ipam-opt network=blue blue"
+            );
         await WaitForDockerNetwork(H2, "blue");
 
         await Dockers[0].RunChecked("run --net=blue --name=aa -id alpine /bin/sh");

@@ -44,6 +44,25 @@ public sealed class BridgeBehaviourTests(NatHostFixture fixture) : IClassFixture
     }
 
     [NatFact(needsIpvlan: false)]
+    public async Task Docker_gives_no_bridge_the_subnet_of_a_network_without_local_containers()
+    {
+        var next = await CreateBridge();
+        await fixture.Host.Ctl.RunChecked($"network create --subnet {next} -o nat=on elsewhere");
+        await Eventually.Holds(() => OnHost($"ip route show {next} | grep unreachable"), 10, fixture.Host);
+
+        Assert.NotEqual(next, await CreateBridge());
+        await fixture.Host.Ctl.RunChecked("network rm elsewhere");
+
+        async Task<string> CreateBridge()
+        {
+            await Docker.RunChecked("network create probe");
+            var network = JsonNode.Parse(await Docker.RunChecked("network inspect probe"))![0]!;
+            await Docker.RunChecked("network rm probe");
+            return (string)network["IPAM"]!["Config"]![0]!["Subnet"]!;
+        }
+    }
+
+    [NatFact(needsIpvlan: false)]
     public async Task NAT_needs_no_manual_step_obeys_bans_and_leaves_Dockers_bridges_closed()
     {
         await fixture.TypeManual("docker run");
