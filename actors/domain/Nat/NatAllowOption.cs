@@ -21,6 +21,19 @@ public static class NatAllowOption
     public static IEnumerable<string> GetNames(NetworkSpec spec) =>
         Split(Option.GetValue(spec.Options)).Where(IsName).Distinct();
 
+    /// <summary>Describes the names that admit no containers, such as a misspelt one.</summary>
+    public static IEnumerable<string> FindIneffectiveNames(NetworkSpec spec, IEnumerable<NetworkSpec?> networks) =>
+        from name in GetNames(spec).Where(name => name != spec.Name)
+        let reason = networks.FirstOrDefault(n => n?.Name == name) switch
+        {
+            null => "does not exist",
+            { Internal: true } => "is internal",
+            { Subnets.IsEmpty: true } => "has no fixed subnet",
+            _ => null,
+        }
+        where reason is not null
+        select $"nat_allow of network {spec.Name} has no effect for network {name}, which {reason}";
+
     internal static IEnumerable<Refusal> Check(ImmutableSortedDictionary<string, string> options)
     {
         if (Option.GetValue(options).Length > 0 && !NetworkOptions.Nat.IsEnabled(options))

@@ -19,14 +19,30 @@ internal static class NetworkOptionRules
             .. MacvlanOptions.Check(options),
         ];
 
+    private static string? AdviseOnBridgeOption(string name) =>
+        name.StartsWith("com.docker.network.bridge.", StringComparison.Ordinal)
+            ? "It belongs to Docker's bridge driver, so remove it. "
+                + name.Split('.')[^1] switch
+                {
+                    "name" => $"Firewall rules match a NAT network's link as {PrivateLink.GatewayPrefix}*.",
+                    "enable_icc" => "Containers reach each other unless the network has policy=closed.",
+                    "enable_ip_masquerade" => "nat=on masquerades, and ipvlan_mode=l3 does not.",
+                    "host_binding_ipv4" => "Give each published port its address, as in 127.0.0.1:8080:80.",
+                    _ => "With nat=on, nat_allow opens unpublished ports to routed clients.",
+                }
+            : null;
+
     private static Refusal? CheckOption(string name, string value, ImmutableSortedDictionary<string, string> options)
     {
         if (NetworkOptions.Find(name) is not { } option)
         {
             return new(
                 RefusalCodes.OptionUnknown,
-                $"unknown network option '{name}'. Valid options: "
-                    + $"{string.Join(", ", NetworkOptions.All.Select(o => o.Key))}."
+                $"unknown network option '{name}'. "
+                    + (
+                        AdviseOnBridgeOption(name)
+                        ?? $"Valid options: {string.Join(", ", NetworkOptions.All.Select(o => o.Key))}."
+                    )
             );
         }
 
@@ -179,7 +195,13 @@ internal static class NatOptionRules
         foreach (var option in new[] { NatAllowOption.Option, HostIpv4Option.Option })
         {
             if (request.Internal && option.GetValue(options).Length > 0)
-                yield return Refuse($"an --internal network reaches only its members. Remove the option {option.Key}");
+            {
+                yield return new(
+                    RefusalCodes.OptionInvalid,
+                    $"invalid option {option.Format(options)}: an --internal network reaches only its members. "
+                        + "Remove the option."
+                );
+            }
         }
 
         Refusal Refuse(string reason) =>

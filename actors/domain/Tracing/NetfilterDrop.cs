@@ -14,8 +14,11 @@ public static class NetfilterDrop
         if (Array.Exists(words, word => word.StartsWith(NatRules.Table, StringComparison.Ordinal)))
         {
             return "That table is ipvland's. Check the network's options nat_allow and policy, and run 'ipvlanctl "
-                + "status' on that host.";
+                + "status' on that host. A bridge of Docker or Podman is reachable only at its published ports.";
         }
+
+        if (words is [.., "raw", "PREROUTING"])
+            return "Docker has such rules for the containers of its bridges. Connect to a published port instead.";
 
         return "Unless that is intended, "
             + (

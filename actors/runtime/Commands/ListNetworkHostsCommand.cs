@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Watching;
@@ -65,7 +66,10 @@ public sealed record ListNetworkHostsCommand(string Network) : ReaderCommand<Net
     internal static ImmutableArray<string> GetWarnings(NetworkId id, NetworkSpec spec, NodeContext node)
     {
         var hosts = node.ReadModels.Catalogue.Current.Hosts.Values.Select(h => h.Name).Append(node.HostName);
-        var warnings = NetworkEditor.FindUnknownHosts(spec, hosts);
+        var networks = node.View.Current.Networks.Values.Select(n => n.Spec);
+        var warnings = NetworkEditor
+            .FindUnknownHosts(spec, hosts)
+            .AddRange(NatAllowOption.FindIneffectiveNames(spec, networks).Select(text => $"{text}."));
         if (spec.HasNat && KnownMembers.GetOlderHostRules(node.ReadModels)?.GetWarning(spec) is { } open)
             warnings = warnings.Add(open);
         var missing = node.ReadModels.Features.Current.GetLinkProblem(spec.Options)

@@ -43,7 +43,7 @@ public sealed class NatDefinitionTests
     [InlineData("within_rack=tunnel between_racks=routed", "between_racks=routed disables tunnels")]
     [InlineData("parent_in=container", "with parent_in=container")]
     [InlineData("host_access=true", "Remove the host_access option")]
-    [InlineData("nat_allow=192.0.2.1", "Remove the option nat_allow", true)]
+    [InlineData("nat_allow=192.0.2.1", "invalid option nat_allow=192.0.2.1", true)]
     [InlineData("com.docker.network.host_ipv4=192.0.2.1", "reaches only its members", true)]
     public void NAT_is_refused_where_it_cannot_work(string options, string reason, bool isInternal = false)
     {
@@ -61,6 +61,16 @@ public sealed class NatDefinitionTests
         var spec = Create(options);
         Assert.Equal(stored, Format(spec));
         Assert.Equal(spec.Options["parent"], spec.Parents.Name);
+    }
+
+    [Fact]
+    public void Allowed_name_without_a_network_is_reported()
+    {
+        var shop = Spec(Request(Subnet, "nat=on nat_allow=blog,blgo,192.0.2.7"));
+
+        var text = Assert.Single(NatAllowOption.FindIneffectiveNames(shop, [shop with { Name = "blog" }]));
+
+        Assert.EndsWith("for network blgo, which does not exist", text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -8,18 +8,15 @@ internal static class NatOptionChecks
 {
     public static IEnumerable<HealthCondition> Check(HostView view, Func<ObservedKernel> observe)
     {
-        var byName = view.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>().ToLookup(spec => spec.Name);
         var used = view
             .Networks.Values.Where(n => n is { Spec.HasNat: true, Holders.IsEmpty: false })
             .Select(n => n.Spec!)
             .OrderBy(spec => spec.Name, StringComparer.Ordinal);
         var unusable =
             from spec in used
-            from name in NatAllowOption.GetNames(spec)
-            let reason = FindObstacle(byName[name].FirstOrDefault())
-            where reason is not null
+            from text in NatAllowOption.FindIneffectiveNames(spec, view.Networks.Values.Select(n => n.Spec))
             select CheckResult.Warning(
-                $"nat_allow of network {spec.Name} has no effect for network {name}, which {reason}",
+                text,
                 $"Correct the list with 'ipvlanctl network update -o nat_allow=LIST {spec.Name}'."
             );
         var missing =
@@ -32,13 +29,4 @@ internal static class NatOptionChecks
             );
         return unusable.Concat(missing);
     }
-
-    private static string? FindObstacle(NetworkSpec? allowed) =>
-        allowed switch
-        {
-            null => "does not exist",
-            { Internal: true } => "is internal",
-            { Subnets.IsEmpty: true } => "has no fixed subnet",
-            _ => null,
-        };
 }
