@@ -52,8 +52,8 @@ public sealed class PrivateLinkTests()
         await vpn.Namespace.Ip("addr add 198.51.100.1/32 dev lo", "addr add 2001:db8:5::1/128 dev lo");
         await app.Namespace.Ip("route add 198.51.100.0/24 via 10.9.0.11", "route add 2001:db8:5::/64 via fd09::11");
         using var server = new AddressEcho(vpn.Namespace.Path);
-        await AssertSeenAs("10.9.0.10", app.Namespace.Path, "198.51.100.1:80");
-        await AssertSeenAs("fd09::10", app.Namespace.Path, "[2001:db8:5::1]:80");
+        Assert.Equal("10.9.0.10", await Connect(app.Namespace.Path, "198.51.100.1:80"));
+        Assert.Equal("fd09::10", await Connect(app.Namespace.Path, "[2001:db8:5::1]:80"));
     }
 
     private static async Task AssertSiblingCannotTakeAnAddress(Container client, Container owner, Container sibling)
