@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Nat;
+using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Domain.Tracing;
 
@@ -11,6 +12,8 @@ public static class NetfilterDrop
     {
         const string Links = PrivateLink.GatewayPrefix;
         var words = rule.Split(' ');
+        if (words.Contains(HostFilter.Table))
+            return "A closed network denies them. On that host, 'ipvlanctl policy denied' lists the connection.";
         if (Array.Exists(words, word => word.StartsWith(NatRules.Table, StringComparison.Ordinal)))
         {
             return "That table is ipvland's. Check the network's options nat_allow and policy, and run 'ipvlanctl "

@@ -71,7 +71,10 @@ internal static class AccessCommands
                 "A name, a profile's file, or the SHA-256 of one certificate or token. For a profile or an existing "
                 + $"revocation, any letter case and the first {HolderSpellings.MinPrefixLength} or more digits suffice",
         };
-        var exact = Flags.Switch("--exact", "Use HOLDER as it is. Revoking a token or a certificate from files needs this");
+        var exact = Flags.Switch(
+            "--exact",
+            "Use HOLDER as it is. Revoking a token or a certificate from files needs this"
+        );
         return RolloutReport.Attach(verb.With(holder, exact), globals, (s, rollout) =>
             s.CatchInvalidResponse(() => Change(s, rollout, method, s.Get(holder), s.Get(exact)))
         );

@@ -27,6 +27,9 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
     /// <summary>The conntrack state bits of established and related packets.</summary>
     private const uint Established = 2 | 4;
 
+    /// <summary>The conntrack state bit of packets that belong to no connection, and so are not translated.</summary>
+    private const uint Invalid = 1;
+
     private const uint ForeignMark = 0x400000;
 
     private const byte IcmpRedirect = 5;
@@ -243,6 +246,7 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
             new(NF_INET_FORWARD, 0)
         );
         _table.Chains["outbound"] = new([
+            .. ForFamilies(f => [_rule.HasBits(NFT_CT_STATE, Invalid).NotIn(f, Destination, Routed).Drop()]),
             IsTranslated().Return(),
             .. ForFamilies(f =>
                 [_rule.In(f, Destination, Routed).NotIn(f, Destination, Closed).NotIn(f, Source, Closed).Drop()]

@@ -63,7 +63,9 @@ internal sealed partial class ScheduleRun
         foreach (var network in await Get<IReadOnlyList<CreateNetworkRequest>>(Members[0], "v1/definitions"))
         {
             // An undo spells out the defaults of these options.
-            var stated = network.Options!.Where(o => (o.Key, o.Value) is not (("policy", "open") or ("encrypted", "off")));
+            var stated = network.Options!.Where(o =>
+                (o.Key, o.Value) is not (("policy", "open") or ("encrypted", "off"))
+            );
             var options = new SortedDictionary<string, string>(stated.ToDictionary(), StringComparer.Ordinal);
             listing[network.Name] = JsonSerializer.Serialize(network with { Labels = null, Options = options });
         }

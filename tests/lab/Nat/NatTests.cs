@@ -1,4 +1,6 @@
+using System.Net;
 using System.Net.Sockets;
+using IpvlanActors.Tests.Lab.Kernel;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 using static IpvlanActors.Tests.Lab.Nat.AddressEcho;
@@ -31,6 +33,7 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
         {
             await AssertOutsideTraffic(Web, 8080);
             await AssertLocalTraffic(sibling.Namespace.Path);
+            await AssertStrayPacketStaysInside(sibling.Namespace);
             await AssertGatewayChecksPackets(sibling.Namespace);
 
             await OnHost("nft flush ruleset");
@@ -135,6 +138,21 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
     }
 
     /// <summary>The host must not see a container's mark, foreign source address or loopback destination.</summary>
+    /// <summary>Conntrack does not translate an echo reply without a request, or a late FIN.</summary>
+    private async Task AssertStrayPacketStaysInside(Netns container)
+    {
+        const string Table = "table ip stray { chain c { type filter hook prerouting priority -400; ";
+        (await fixture.Router.Run("nft", Table + "ip saddr 10.9.0.0/24 counter; }; }")).EnsureSuccess();
+        using var socket = KernelHost.RunInNamespace(container.Path, () =>
+            new Socket(AddressFamily.InterNetwork, SocketType.Raw, ProtocolType.Icmp)
+        );
+        await socket.SendToAsync(Convert.FromHexString("0000FFFF00000000"), IPEndPoint.Parse("192.168.1.1"));
+        await AssertSeenAs("192.168.1.250", container.Path, "192.168.1.1:80");
+
+        var counted = await fixture.Router.Run("nft", "list table ip stray; delete table ip stray");
+        Assert.Contains("packets 0 ", counted.Out, StringComparison.Ordinal);
+    }
+
     private async Task AssertGatewayChecksPackets(Netns container)
     {
         await OnHost(

@@ -34,12 +34,7 @@ public sealed class ConfigMistakeTests : IDisposable
     [InlineData("cluster.probe.interval", "200", "200", "200ms to keep it")]
     [InlineData("cluster.bind", "127.0.0.010", "127.0.0.010", "is read as 127.0.0.8")]
     [InlineData("web.bind", "\"[::1]:80\"", "[::1]:80", "is read as ::1")]
-    public void Mistake_stops_the_start(
-        string key,
-        string text,
-        string used,
-        string fix
-    )
+    public void Mistake_stops_the_start(string key, string text, string used, string fix)
     {
         var (code, errors) = Check($"{key} = {text}");
 

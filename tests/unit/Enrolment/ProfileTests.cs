@@ -337,11 +337,7 @@ public sealed class ProfileTests : IAsyncLifetime
         await Succeed($"access issue BILLING --out {GetPath("upper")}");
         await Fail("access revoke CN=bilLing", "matches BILLING and billing");
         await Fail("access revoke bilLing", "matches BILLING and billing");
-        Assert.Equivalent(
-            (string[])["Billing"],
-            _second.Host.ReadModels.Catalogue.Current.Revoked.Keys,
-            strict: true
-        );
+        Assert.Equivalent((string[])["Billing"], _second.Host.ReadModels.Catalogue.Current.Revoked.Keys, strict: true);
 
         async Task AssertChange(string line, string holder, string note)
         {

@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Runtimes;
 using Xunit;
