@@ -36,7 +36,7 @@ public sealed class NatDockerTests(NatHostFixture fixture) : IClassFixture<NatHo
         Assert.Equal("ConnectionRefused", await QueryPort());
 
         await docker.RunChecked("run -d --name any --network shop -p 80 -p 8081:80/udp alpine sleep 1000");
-        Assert.Contains(" 61000:80/tcp", await fixture.Host.Ctl.RunChecked("endpoint ls"), StringComparison.Ordinal);
+        Assert.Contains("61000:80/tcp", await fixture.Host.Ctl.RunChecked("endpoint ls"), StringComparison.Ordinal);
         using (new AddressEcho($"/proc/{await docker.GetPid("any")}/ns/net"))
             Assert.Equal("192.168.1.1", await QueryPort(61000));
         Assert.DoesNotContain(SharedPort, (await fixture.Host.Ctl.Run("doctor")).Out, StringComparison.Ordinal);

@@ -62,7 +62,9 @@ public sealed class ReleasedDaemonTests : IDisposable
         await using var node = await api.Start();
         var examples = ReleasedApi
             .Examples.Where(e => !LocalExamples.Any(e.Contains))
-            .Select(e => e["ipvlanctl ".Length..]);
+            .Select(e => e["ipvlanctl ".Length..])
+            // The sample replies list other profiles than the examples revoke.
+            .Select(e => e.StartsWith("access revoke ", StringComparison.Ordinal) ? $"{e} --exact" : e);
         string[] substitutes =
         [
             "journal compact --keep 30d",

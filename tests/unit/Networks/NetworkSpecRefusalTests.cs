@@ -49,7 +49,13 @@ public class NetworkSpecRefusalTests
         "'bridge' is the ipvlan driver default",
         "must be bridge, private or vepa"
     )]
-    [InlineData(RefusalCodes.OptionUnknown, "com.docker.network.bridge.enable_icc=false", "policy=closed")]
+    [InlineData(
+        RefusalCodes.OptionUnknown,
+        "com.docker.network.bridge.enable_icc=false",
+        "enable_icc",
+        "bridge driver",
+        "policy=closed"
+    )]
     [InlineData(RefusalCodes.OptionUnknown, "mode=l3", "'mode'", "unknown network option", "ipvlan_mode")]
     [InlineData(
         RefusalCodes.ParentInvalid,
