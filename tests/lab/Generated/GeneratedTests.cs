@@ -13,8 +13,11 @@ public class GeneratedTests
 {
     private const int ShownViolations = 8;
 
-    /// <summary>Closes the first network of the short traffic run before any fault, and then audits it again.</summary>
-    private const string ShortRunClosure = "Update F2 987; Update F1 29";
+    /// <summary>
+    /// Closes the first network of the short traffic run before any fault, and then audits it again. These numbers
+    /// select that network and its policy, however many networks and options there are.
+    /// </summary>
+    private const string ShortRunClosure = "Update F2 2; Update F1 29";
 
     private static readonly Lock LogLock = new();
 

@@ -41,7 +41,8 @@ public sealed class PrivateLinkTests()
             l.Name.StartsWith("ipvnat-", StringComparison.Ordinal)
         );
         await H2.Namespace.Ip($"link del {gateway.Name}");
-        await app.AssertCanPing(moved, seconds: 10);
+        await Eventually.Holds(() => moved.AssertAddresses("10.9.0.11/24", "fd09::11/64"), 10, H2);
+        await app.AssertCanPing(moved);
 
         await H2.Namespace.Ip("link set eth0 down");
         await far.AssertCanPing("10.9.0.11", "fd09::11", "10.9.0.1", "fd09::1");
