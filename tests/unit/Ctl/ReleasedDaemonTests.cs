@@ -83,10 +83,10 @@ public sealed class ReleasedDaemonTests : IDisposable
             Assert.True(node.Requests.Count > before, $"{line} sent no request: {result.Error}");
             Assert.False(result.Error.Contains("[reply]", StringComparison.Ordinal), $"{line}: {result.Error}");
 
-            // The sample replies describe an unhealthy node, a broken path and a history with gaps.
+            // The sample replies describe an unhealthy node, a broken path, a history with gaps and a pending host.
             var mayFail = line.Split(' ')[0] is "status" or "doctor" or "trace" || line == "network export --at 2h";
             Assert.True(
-                result.Code == 0 || (mayFail && result.Code == 1),
+                result.Code is 0 or 4 || (mayFail && result.Code == 1),
                 $"{line} exited with {result.Code}: {result.Error}"
             );
         }
