@@ -21,6 +21,23 @@ public sealed class ComposeLifeCycleTests : MergeScenario
     private static readonly ComposeNetwork Shop = new("shop");
 
     [Fact]
+    public async Task Networks_that_are_created_at_the_same_time_get_different_pools()
+    {
+        await StartCluster(H1);
+        await using var docker = await ComposeHost.Start(H1);
+        List<string> ids = [];
+
+        // dockerd has created the first network, but does not list it yet.
+        var first = await docker.Create(Shop, async () =>
+            ids.AddRange(await Task.WhenAll("abcd".Select(name => docker.Create(new($"net-{name}")))))
+        );
+
+        foreach (var id in ids.Append(first))
+            await docker.Run(id);
+        Assert.Equal(5, H1.View.Networks.Values.SelectMany(n => n.Binding!.Pools).Distinct().Count());
+    }
+
+    [Fact]
     public async Task Named_network_without_a_subnet_is_shared_until_its_last_user_is_down()
     {
         await StartCluster(H1, H2);

@@ -38,7 +38,13 @@ internal sealed class DeferredNetworks(
     private readonly Dictionary<string, Task<Refused?>> _attempts = [];
 
     /// <summary>Returns the pools of the plugin's Docker networks, or null if dockerd does not list them.</summary>
-    public async Task<List<Prefix>?> ListPools() => (await List())?.SelectMany(n => n.Subnets).ToList();
+    public async Task<List<Prefix>?> ListPools()
+    {
+        List<Prefix> unlisted;
+        lock (_lock)
+            unlisted = [.. _pending.Values.SelectMany(pools => pools)];
+        return (await List())?.SelectMany(n => n.Subnets).Concat(unlisted).ToList();
+    }
 
     public bool IsPending(Prefix pool)
     {

@@ -26,6 +26,7 @@ internal sealed class IpamDriver(
     private const string Gateway = "com.docker.network.gateway";
 
     private readonly ReplayedAddresses _replayed = new();
+    private Task _lastChoice = Task.CompletedTask;
 
     public async Task<JsonObject?> Handle(string method, string body) =>
         method switch
@@ -55,18 +56,12 @@ internal sealed class IpamDriver(
     private async Task<JsonObject> RequestPool(RequestPoolCall call)
     {
         var name = call.Options?.GetValueOrDefault(NetworkKey, "") ?? "";
-        var isChosenHere = name.Length == 0 && string.IsNullOrEmpty(call.Pool);
-        var dockerPools = isChosenHere && deferred is not null ? await deferred.ListPools() : null;
-        var subnet =
-            !string.IsNullOrEmpty(call.Pool) ? ParsePrefix(call.Pool)
-            : name.Length > 0 ? SelectExistingSubnet(name, GetFamily(call))
-            : (
-                await commands.SendOrThrow(
-                    new ChooseSubnetCommand(GetFamily(call), [.. pools.Subnets, .. dockerPools ?? []])
-                )
-            ).Subnet;
         Prefix? range = string.IsNullOrEmpty(call.SubPool) ? null : ParsePrefix(call.SubPool);
-        var id = new PoolId(subnet, range, name) { IsDefault = dockerPools is not null && range is null };
+        PoolId id =
+            !string.IsNullOrEmpty(call.Pool) ? new(ParsePrefix(call.Pool), range, name)
+            : name.Length > 0 ? new(SelectExistingSubnet(name, GetFamily(call)), range, name)
+            : await ChoosePool(GetFamily(call), range);
+        var subnet = id.Subnet;
         pools.DeferRefusal(subnet, name.Length > 0 ? CheckSubnet(name, subnet) : null);
         if (name.Length == 0 || string.IsNullOrEmpty(call.Pool))
             pools.Add(id);
@@ -78,6 +73,28 @@ internal sealed class IpamDriver(
             ["Pool"] = subnet.ToString(),
             ["Data"] = new JsonObject(),
         };
+    }
+
+    /// <summary>Chooses one pool at a time, because Compose creates its networks concurrently.</summary>
+    private async Task<PoolId> ChoosePool(IpFamily family, Prefix? range)
+    {
+        var choice = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        try
+        {
+            await Interlocked.Exchange(ref _lastChoice, choice.Task);
+
+            // A pool moves from the first list to the second, so this order misses none.
+            var offered = pools.Subnets;
+            var used = deferred is null ? null : await deferred.ListPools();
+            var chosen = await commands.SendOrThrow(new ChooseSubnetCommand(family, [.. offered, .. used ?? []]));
+            var id = new PoolId(chosen.Subnet, range, "") { IsDefault = used is not null && range is null };
+            pools.Add(id);
+            return id;
+        }
+        finally
+        {
+            choice.SetResult();
+        }
     }
 
     private void ExpectReplay(NetworkId network)
