@@ -36,6 +36,7 @@ public sealed record DesiredNat(NatRules? Rules) : IDesiredFeature
         {
             Openings = [.. nat.SelectMany(n => GetOpenings(n, all)).Distinct().OrderBy(o => (o.Destination, o.Source))],
             Hosts = [.. (hosts ?? []).Distinct().Order()],
+            Multihomed = [.. GetMultihomed(view, leaving).SelectMany(e => e.Addresses, (_, a) => a.Address).Order()],
             Internal = GetSubnets(nat.Where(n => n.Internal)),
             Closed = GetSubnets(routed.Where(n => !n.Internal && NatReach.IsClosed(n))),
             Private = GetSubnets(nat.Where(n => n.LinkType.IsPrivate)),
@@ -48,6 +49,16 @@ public sealed record DesiredNat(NatRules? Rules) : IDesiredFeature
             Reserved = [.. publishers.SelectMany(ReservedPorts.List).Distinct().OrderBy(p => p.Following)],
         };
     }
+
+    /// <summary>Returns whether the rules change when an endpoint joins or leaves.</summary>
+    public static bool IsInRules(EndpointState endpoint, HostView view) =>
+        endpoint.Spec.Published is not null
+        || (
+            HasGateway(endpoint, view)
+            && view.Endpoints.Values.Any(e =>
+                e.Sandbox == endpoint.Sandbox && e.Endpoint != endpoint.Endpoint && HasGateway(e, view)
+            )
+        );
 
     /// <summary>Returns whether the rules masquerade a connection between these addresses.</summary>
     public static bool IsMasqueraded(HostView view, Ip source, Ip destination) =>
@@ -81,6 +92,17 @@ public sealed record DesiredNat(NatRules? Rules) : IDesiredFeature
 
     private static IEnumerable<HostNetworkState> GetNetworks(HostView view) =>
         view.Networks.Values.Where(n => n is { Spec.HasNat: true, Parent: not null });
+
+    private static bool HasGateway(EndpointState endpoint, HostView view) =>
+        endpoint.IsJoined
+        && view.Networks.GetValueOrDefault(endpoint.Network) is { Spec: { HasNat: true, Internal: false } };
+
+    private static IEnumerable<EndpointState> GetMultihomed(HostView view, IReadOnlySet<EndpointId>? leaving) =>
+        view
+            .Endpoints.Values.Where(e => HasGateway(e, view) && leaving?.Contains(e.Endpoint) != true)
+            .GroupBy(e => e.Sandbox)
+            .Where(container => container.Count() > 1)
+            .SelectMany(container => container);
 
     /// <summary>Applies the rule of <see cref="NatReach"/> to single subnets and prefixes.</summary>
     private static IEnumerable<NatOpening> GetOpenings(NetworkSpec network, List<NetworkSpec> all)

@@ -28,6 +28,9 @@ public sealed record NatRules(ValueList<Prefix> Sources, ValueList<Prefix> Route
     /// <summary>The addresses of the other hosts, which reach every container.</summary>
     public ValueList<Ip> Hosts { get; init; }
 
+    /// <summary>The addresses of containers that have several gateways, and so may reply through another one.</summary>
+    public ValueList<Ip> Multihomed { get; init; }
+
     /// <summary>The subnets of internal NAT networks.</summary>
     public ValueList<Prefix> Internal { get; init; }
 

@@ -43,7 +43,11 @@ public sealed class NatStep(NodeContext node, NetlinkWorkerPool netlink) : Recon
     public override bool NeedsRun(NetworkSpec spec) => spec.HasNat || _hasTable;
 
     public override Task<KernelFault?> Publish(EndpointId endpoint, IReadOnlySet<EndpointId> leaving, bool isEdit) =>
-        isEdit || node.View.Current.Endpoints.GetValueOrDefault(endpoint) is { Spec.Published: not null }
+        isEdit
+        || (
+            node.View.Current.Endpoints.GetValueOrDefault(endpoint) is { } e
+            && DesiredNat.IsInRules(e, node.View.Current)
+        )
             ? SetTable(leaving)
             : Success;
 

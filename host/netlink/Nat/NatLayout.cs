@@ -21,6 +21,7 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
     private const string Closed = "closed";
     private const string Private = "private";
     private const string Hosts = "hosts";
+    private const string Multihomed = "multihomed";
     private const string Admit = "admit";
     private const string Clients = "clients";
 
@@ -100,6 +101,7 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
         sets[GetName(Private, family)] = ToRanges(family, rules.Private);
         var hosts = new NftSet(NftSetKind.Keys, family, []) { Fields = RecordFields.Source };
         sets[GetName(Hosts, family)] = hosts with { Elements = [.. hosts.Encode(rules.Hosts)] };
+        sets[GetName(Multihomed, family)] = hosts with { Elements = [.. hosts.Encode(rules.Multihomed)] };
         AddMap(Admit, family, rules.Openings, rule => rule.Accept());
         AddMap(Clients, family, rules.GetClients(), rule => rule.Masquerade());
     }
@@ -174,7 +176,7 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
 
     /// <summary>
     /// Drops packets whose source does not belong to their gateway. The exception is a container in two networks, which
-    /// replies to other machines through its default route, also from its other address. Only conntrack can identify
+    /// replies through its default route, also from its other address. Only conntrack can identify
     /// such a reply, so the candidates get a mark for a later chain.
     /// </summary>
     private void AddForeignSources()
@@ -182,6 +184,7 @@ internal sealed class NatLayout(NatRules rules, TransitLinks links)
         var chains = _table.Chains;
         chains["foreign_source"] = new([
             .. ForFamilies(f => [_rule.In(f, Source, Nat).NotIn(f, Destination, Routed).AddPacketMark(ForeignMark)]),
+            .. ForFamilies(f => [_rule.In(f, Source, Multihomed).AddPacketMark(ForeignMark)]),
             _rule.HasPacketMark(ForeignMark).Accept(),
             _rule.Drop(),
         ]);

@@ -71,6 +71,7 @@ public sealed class NatAccessTests : OwnClusterTestBase
         await H1.Ctl.RunChecked("network update -o nat_allow=10.0.0.48/29,203.0.113.0/24,fd03::2,blog shop");
         await AssertReplies(blog.Namespace, "10.8.0.200", "fd08::200");
         await AssertReplies(phone, "10.0.0.2", "fd00::2");
+        await AssertSecondNetworkIsReached(blog);
         blocked = await Task.WhenAll(ToDb(_laptop, "fd09::9"), Arrives(db.Namespace, blog.Namespace, "10.8.0.200"));
         Assert.DoesNotContain(true, blocked);
         using var flow = Open(_laptop.Path, ProtocolType.Udp);
@@ -185,6 +186,18 @@ public sealed class NatAccessTests : OwnClusterTestBase
 
         async Task<IEnumerable<string>> GetProbes() =>
             (await H1.Ctl.Doctor()).Findings.Where(f => f.Check == "nat-traffic").Select(f => f.Text.Split(' ')[^1]);
+    }
+
+    /// <summary>The server replies through the default route of its first network.</summary>
+    private async Task AssertSecondNetworkIsReached(Container client)
+    {
+        await CreateNetwork("--subnet 10.6.0.0/24 -o parent=eth0 -o nat=on front");
+        var app = await H1.RunContainer("front");
+        await H1.Ctl.RunChecked($"endpoint join shop --ip 10.9.0.10 --netns {app.Namespace.Path} --name second");
+        using var server = new AddressEcho(app.Namespace.Path);
+        await AssertSeenAs("10.8.0.200", client.Namespace.Path, "10.9.0.10:80");
+        await H1.Ctl.RunChecked("endpoint rm second");
+        await H1.RemoveContainer(app);
     }
 
     private static async Task AssertReplies(Netns client, params string[] expected) =>
