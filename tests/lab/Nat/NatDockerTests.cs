@@ -65,6 +65,9 @@ public sealed class NatDockerTests(NatHostFixture fixture) : IClassFixture<NatHo
             await AssertSeenAs("192.168.1.250", container, "192.168.1.1:80");
             using (new AddressEcho(container))
                 Assert.Equal((name, "192.168.1.1"), (name, await QueryPort(8084)));
+            Assert.DoesNotContain((await fixture.Host.Ctl.Doctor()).Findings, f =>
+                f is { Check: "nat-traffic", Level: not "ok" }
+            );
             await docker.RunChecked($"rm -f {name}");
         }
 

@@ -38,13 +38,23 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
         var findings = new List<HealthCondition>();
         foreach (var targets in groups.Take(MaxSubnets))
         {
-            findings.AddRange([.. CheckOutbound(targets.First()), .. targets.SelectMany(CheckPublished).Take(1)]);
+            findings.AddRange(targets.Where(t => IsOnlyWayOut(t.Endpoint)).Take(1).SelectMany(CheckOutbound));
+            findings.AddRange(targets.SelectMany(CheckPublished).Take(1));
             if (findings.Exists(f => f.Severity != HealthSeverity.Ok))
                 break;
         }
 
         return findings;
     }
+
+    /// <summary>Otherwise the probe may follow another network's default route, which drops its source.</summary>
+    private bool IsOnlyWayOut(EndpointState endpoint) =>
+        !view.Endpoints.Values.Any(other =>
+            other.IsJoined
+            && other.Sandbox == endpoint.Sandbox
+            && other.Network != endpoint.Network
+            && view.Networks.GetValueOrDefault(other.Network) is { Spec.Internal: false }
+        );
 
     private IEnumerable<HealthCondition> CheckOutbound(Target target)
     {
