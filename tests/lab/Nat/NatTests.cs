@@ -137,7 +137,6 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
         }
     }
 
-    /// <summary>The host must not see a container's mark, foreign source address or loopback destination.</summary>
     /// <summary>Conntrack does not translate an echo reply without a request, or a late FIN.</summary>
     private async Task AssertStrayPacketStaysInside(Netns container)
     {
@@ -149,10 +148,11 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
         await socket.SendToAsync(Convert.FromHexString("0000FFFF00000000"), IPEndPoint.Parse("192.168.1.1"));
         await AssertSeenAs("192.168.1.250", container.Path, "192.168.1.1:80");
 
-        var counted = await fixture.Router.Run("nft", "list table ip stray; delete table ip stray");
+        var counted = await fixture.Router.Run("sh", "-ec", "nft list table ip stray; nft delete table ip stray");
         Assert.Contains("packets 0 ", counted.Out, StringComparison.Ordinal);
     }
 
+    /// <summary>The host must not see a container's mark, foreign source address or loopback destination.</summary>
     private async Task AssertGatewayChecksPackets(Netns container)
     {
         await OnHost(
