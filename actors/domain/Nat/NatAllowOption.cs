@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Policy;
+
 namespace IpvlanActors.Domain.Nat;
 
 /// <summary>Declares the <c>nat_allow</c> option, which lists the exceptions to a NAT network's isolation.</summary>
@@ -22,11 +24,14 @@ public static class NatAllowOption
         Split(Option.GetValue(spec.Options)).Where(IsName).Distinct();
 
     /// <summary>Describes the names that admit no containers, such as a misspelt one.</summary>
-    public static IEnumerable<string> FindIneffectiveNames(NetworkSpec spec, IEnumerable<NetworkSpec?> networks) =>
+    public static IEnumerable<string> FindIneffectiveNames(NetworkSpec spec, PolicyInput known) =>
         from name in GetNames(spec).Where(name => name != spec.Name)
-        let reason = networks.FirstOrDefault(n => n?.Name == name) switch
+        let named = known.Names.Where(n => n.Name == name).Select(n => known.Networks.All[n.Network])
+        let reason = named.FirstOrDefault() switch
         {
             null => "does not exist",
+            { Name: var own } when own != name =>
+                $"has that name only in Docker. Use {Key}={own} or its subnet, or create it with -o network={name}",
             { Internal: true } => "is internal",
             { Subnets.IsEmpty: true } => "has no fixed subnet",
             _ => null,

@@ -28,7 +28,9 @@ internal static class NetworkOptionRules
                     "enable_icc" => "Containers reach each other unless the network has policy=closed.",
                     "enable_ip_masquerade" => "nat=on masquerades, and ipvlan_mode=l3 does not.",
                     "host_binding_ipv4" => "Give each published port its address, as in 127.0.0.1:8080:80.",
-                    _ => "With nat=on, nat_allow opens unpublished ports to routed clients.",
+                    "gateway_mode_ipv4" or "gateway_mode_ipv6" or "trusted_host_interfaces" =>
+                        "With nat=on, nat_allow opens unpublished ports to routed clients.",
+                    _ => "A NAT network has no counterpart.",
                 }
             : null;
 

@@ -66,7 +66,7 @@ public sealed record ListNetworkHostsCommand(string Network) : ReaderCommand<Net
     internal static ImmutableArray<string> GetWarnings(NetworkId id, NetworkSpec spec, NodeContext node)
     {
         var hosts = node.ReadModels.Catalogue.Current.Hosts.Values.Select(h => h.Name).Append(node.HostName);
-        var networks = node.View.Current.Networks.Values.Select(n => n.Spec);
+        var networks = node.ReadModels.Policy.GetInput();
         var warnings = NetworkEditor
             .FindUnknownHosts(spec, hosts)
             .AddRange(NatAllowOption.FindIneffectiveNames(spec, networks).Select(text => $"{text}."));

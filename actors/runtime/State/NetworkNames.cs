@@ -76,7 +76,7 @@ public static partial class NetworkNames
     private static RemovedNetwork? FindRemoved(NetworkId network, IClusterModels models) =>
         models.Catalogue.Current.Tombstones.Networks.GetValueOrDefault(network);
 
-    /// <summary>Matches a whole word, but not the end of a label's key.</summary>
-    [GeneratedRegex(@"(?<command>network=|network rm )?(?<![\w.-])(?<name>docker-[0-9a-f]{12})(?![\w-])")]
+    /// <summary>Matches a whole word, but not the end of a label's key or a value that must stay as it is.</summary>
+    [GeneratedRegex(@"(?<command>network=|network rm )?(?<![\w.-]|nat_allow=\S*)(?<name>docker-[0-9a-f]{12})(?![\w-])")]
     private static partial Regex GeneratedName();
 }

@@ -2,6 +2,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Runtimes;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Http;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
@@ -98,6 +99,10 @@ public sealed class AllHostsTests
 
         async Task AssertMessagesAndExportsUseDockerName()
         {
+            Assert.Equal(
+                "nat_allow=blog,docker-d0ffb595faa9 db_net",
+                NetworkNames.ReplaceGenerated("nat_allow=blog,docker-d0ffb595faa9 docker-d0ffb595faa9", models)
+            );
             var overlap = await Tool.Run("network create --subnet 10.1.0.0/24 other", node.Socket);
             Assert.Matches($"of network db_net.* '-o network={network.Short}'", overlap.Error);
             var file = Path.Combine(Path.GetDirectoryName(node.Socket)!, "export.yaml");

@@ -2,6 +2,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Runtimes;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
@@ -67,11 +68,20 @@ public sealed class NatDefinitionTests
     [Fact]
     public void Allowed_name_without_a_network_is_reported()
     {
-        var shop = Spec(Request(Subnet, "nat=on nat_allow=blog,blgo,192.0.2.7"));
+        var shop = Spec(Request(Subnet, "nat=on nat_allow=blog,blgo,wiki,192.0.2.7"));
+        var networks = PolicyNetworks
+            .Empty.With(Network('1'), shop with { Name = "blog" })
+            .With(Network('2'), shop with { Name = "docker-222222222222" });
+        var known = new PolicyInput(new(RuleSet.Empty), networks, networks.GetNames(_ => "wiki"), []);
 
-        var text = Assert.Single(NatAllowOption.FindIneffectiveNames(shop, [shop with { Name = "blog" }]));
-
-        Assert.EndsWith("for network blgo, which does not exist", text, StringComparison.Ordinal);
+        Assert.Equal(
+            [
+                "blgo, which does not exist",
+                "wiki, which has that name only in Docker. Use nat_allow=docker-222222222222 or its subnet, or "
+                    + "create it with -o network=wiki",
+            ],
+            NatAllowOption.FindIneffectiveNames(shop, known).Select(text => text.Split("for network ")[1])
+        );
     }
 
     [Fact]

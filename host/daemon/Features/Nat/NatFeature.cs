@@ -11,7 +11,7 @@ internal sealed class NatFeature : Feature
 {
     public override IEnumerable<HealthCheck> Checks =>
         [
-            new("nat", Runs.Both, c => NatOptionChecks.Check(c.View, () => c.Kernel), HealthChecks.Machine),
+            new("nat", Runs.Both, c => NatOptionChecks.Check(c.View, c.Models, () => c.Kernel), HealthChecks.Machine),
             new("nat", Runs.InDoctor, c => NatChecks.CheckHostAddresses(c.View, c.Kernel)),
             new("nat", Runs.InDoctor, c => NatChecks.CheckConflicts(c.View)),
             new("nat", Runs.InDoctor, CheckListeners),

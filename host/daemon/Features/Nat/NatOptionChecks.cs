@@ -6,7 +6,7 @@ namespace IpvlanActors.Daemon.Features.Nat;
 /// <summary>Warns of NAT options that have no effect on a host with containers in the network.</summary>
 internal static class NatOptionChecks
 {
-    public static IEnumerable<HealthCondition> Check(HostView view, Func<ObservedKernel> observe)
+    public static IEnumerable<HealthCondition> Check(HostView view, ReadModels models, Func<ObservedKernel> observe)
     {
         var used = view
             .Networks.Values.Where(n => n is { Spec.HasNat: true, Holders.IsEmpty: false })
@@ -14,7 +14,7 @@ internal static class NatOptionChecks
             .OrderBy(spec => spec.Name, StringComparer.Ordinal);
         var unusable =
             from spec in used
-            from text in NatAllowOption.FindIneffectiveNames(spec, view.Networks.Values.Select(n => n.Spec))
+            from text in NatAllowOption.FindIneffectiveNames(spec, models.Policy.GetInput())
             select CheckResult.Warning(
                 text,
                 $"Correct the list with 'ipvlanctl network update -o nat_allow=LIST {spec.Name}'."
