@@ -43,6 +43,18 @@ def _old_docker_admits_routed_clients(d: Difference) -> bool:
             and container is not None and any(port.protocol == d.probe.protocol for port in container.ports))
 
 
+def _new_docker_drops_exempt_replies(d: Difference) -> bool:
+    return ("exempt" in d.topology.rules and (d.probe.target, d.probe.family) == ("lan", 4) and not d.expected.replied
+            and d.actual == Result("lan", f"{d.probe.client}/{next(iter(d.topology.networks))}", True))
+
+
+def _new_docker_uses_the_outgoing_address(d: Difference) -> bool:
+    client = d.topology.containers.get(d.probe.client)
+    return (client is not None and any(d.topology.networks[name].host_ipv4 for name in client.networks)
+            and bool(d.probe.publisher) and d.actual.source.startswith("gateway/")
+            and d.expected == d.actual._replace(source="host/second"))
+
+
 def _proxy_loses_udp_replies(d: Difference) -> bool:
     return d.probe.protocol == "udp" and bool(d.probe.publisher) and d.actual == d.expected._replace(replied=True)
 
@@ -86,6 +98,8 @@ FROM_BRIDGE: Rules = {
     "reverse names": _reverse_name_is_full,
     "ports on ::1": _ipv6_loopback_is_refused,
     "routed clients of a published container port": _old_docker_admits_routed_clients,
+    "replies without masquerading": _new_docker_drops_exempt_replies,
+    "host_ipv4 at a published port": _new_docker_uses_the_outgoing_address,
     "UDP replies through a published port": _proxy_loses_udp_replies,
     "firewall between siblings": _siblings_skip_the_firewall,
 }
