@@ -11,7 +11,7 @@ internal sealed class NatFeature : Feature
 {
     public override IEnumerable<HealthCheck> Checks =>
         [
-            new("nat", Runs.Both, c => NatOptionChecks.Check(c.View, c.Models, () => c.Kernel), HealthChecks.Machine),
+            new("nat", Runs.InDoctor, CheckOptions, HealthChecks.Machine),
             new("nat", Runs.InDoctor, c => NatChecks.CheckHostAddresses(c.View, c.Kernel)),
             new("nat", Runs.InDoctor, c => NatChecks.CheckConflicts(c.View)),
             new("nat", Runs.InDoctor, CheckListeners),
@@ -22,6 +22,9 @@ internal sealed class NatFeature : Feature
 
     public override NodeFeature Load(NodeContext node, DaemonSettings settings, NodeParts parts) =>
         new() { Step = c => new NatStep(c.Node, c.Netlink), ReviewNetwork = id => Review(id, node.View.Current) };
+
+    private static IEnumerable<HealthCondition> CheckOptions(CheckContext c) =>
+        NatOptionChecks.Check(c.View, c.Models, () => c.Kernel);
 
     private static IEnumerable<HealthCondition> CheckListeners(CheckContext c) =>
         NatChecks.CheckListeners(c.View, c.Models.DockerContainers.Current, ProcSockets.ReadOtherListeners);
