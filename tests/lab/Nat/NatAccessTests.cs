@@ -193,10 +193,10 @@ public sealed class NatAccessTests : OwnClusterTestBase
     {
         await CreateNetwork("--subnet 10.6.0.0/24 -o parent=eth0 -o nat=on front");
         var app = await H1.RunContainer("front");
-        await H1.Ctl.RunChecked($"endpoint join shop --ip 10.9.0.10 --netns {app.Namespace.Path} --name second");
+        await H1.Ctl.RunChecked($"endpoint join shop --ip 10.9.0.10 --netns {app.Namespace.Path} --name b --ifname b");
         using var server = new AddressEcho(app.Namespace.Path);
         await AssertSeenAs("10.8.0.200", client.Namespace.Path, "10.9.0.10:80");
-        await H1.Ctl.RunChecked("endpoint rm second");
+        await H1.Ctl.RunChecked("endpoint rm b");
         await H1.RemoveContainer(app);
     }
 
