@@ -195,7 +195,9 @@ public sealed class NatAccessTests : OwnClusterTestBase
         var app = await H1.RunContainer("front");
         await H1.Ctl.RunChecked($"endpoint join shop --ip 10.9.0.10 --netns {app.Namespace.Path} --name b --ifname b");
         using var server = new AddressEcho(app.Namespace.Path);
-        await AssertSeenAs("10.8.0.200", client.Namespace.Path, "10.9.0.10:80");
+
+        // Only TCP, because an unbound UDP socket replies from the address of the default route.
+        Assert.Equal("10.8.0.200", await Connect(client.Namespace.Path, "10.9.0.10:80"));
         await H1.Ctl.RunChecked("endpoint rm b");
         await H1.RemoveContainer(app);
     }
