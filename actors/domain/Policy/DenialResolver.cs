@@ -245,10 +245,8 @@ public sealed class DenialResolver(PolicyCompiler compiler, AddressEvidence evid
             return finding.Verdict == FilterVerdict.Allow && (finding.IsRestricted || finding.Rule is not null);
         }
 
-        var targets = GetSelectors(target).ToHashSet();
-        return GetSelectors(source)
-            .SelectMany(selector => compiler.Input.Rules.ByFrom[selector])
-            .Any(r => targets.Contains(r.To.Text) && r.Ports!.Value.Contains(port));
+        var (from, to) = ((GetSelectors(source), source.Flow?.Endpoint), (GetSelectors(target), target.Flow?.Endpoint));
+        return compiler.FindRule(from, to, port) is not null;
     }
 
     private IEnumerable<string> GetSelectors(End end) =>

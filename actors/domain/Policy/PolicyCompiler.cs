@@ -117,8 +117,8 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
             var (closed, audited, cluster) = GetPeers(local.Family);
             return new(
                 local,
-                CompileDirection(endpoint, local.Family, selectors, inbound, place),
-                CompileDirection(endpoint, local.Family, selectors, outbound, place),
+                CompileDirection(endpoint, local.Family, selectors, inbound, place, !local.IsSingle),
+                CompileDirection(endpoint, local.Family, selectors, outbound, place, !local.IsSingle),
                 isClosed ? PeerSet.Empty : closed,
                 isClosed ? PeerSet.Empty : audited
             )
@@ -133,7 +133,7 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
     /// <summary>Returns the verdict that the filters at both ends reach together, and the reason for it.</summary>
     public PolicyFinding Explain(FlowEnd source, FlowEnd target, PortRange port)
     {
-        var rule = FindRules(source, target).FirstOrDefault(r => r.Ports!.Value.Contains(port));
+        var rule = FindRule(source, target, port);
         var (outbound, inbound) = (Evaluate(source, target, port, false), Evaluate(target, source, port, true));
         var stricter =
             (inbound.Verdict, inbound.IsRestricted).CompareTo((outbound.Verdict, outbound.IsRestricted)) >= 0
@@ -141,14 +141,6 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
                 : outbound;
         return stricter with { Rule = rule };
     }
-
-    /// <summary>Returns whether a rule allows some connection from one endpoint to another.</summary>
-    public bool HasRule(DirectoryEntry source, DirectoryEntry target) =>
-        GetOwnAddresses(source)
-            .Any(from =>
-                GetOwnAddresses(target)
-                    .Any(to => from.Family == to.Family && FindRules(new(from, source), new(to, target)).Any())
-            );
 
     /// <summary>Returns the selector that a new rule should use for one end of a connection.</summary>
     public Selector Suggest(FlowEnd end)
@@ -185,12 +177,6 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
     private static IEnumerable<Ip> GetOwnAddresses(DirectoryEntry endpoint) =>
         endpoint.AllAddresses.Select(a => a.Address).Where(a => !(a.IsV6 && a.IsLinkLocal));
 
-    private IEnumerable<AllowRule> FindRules(FlowEnd source, FlowEnd target)
-    {
-        var targets = GetSelectors(target).ToHashSet();
-        return GetSelectors(source).SelectMany(s => input.Rules.ByFrom[s]).Where(r => targets.Contains(r.To.Text));
-    }
-
     private PolicyFinding Evaluate(FlowEnd own, FlowEnd peer, PortRange port, bool isInbound)
     {
         if (own.Endpoint is not { } endpoint)
@@ -222,12 +208,14 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
 
     private bool IsPod(DirectoryEntry endpoint) => endpoint.Names.Pod.Length > 0 && IsPodNetwork(endpoint.Network);
 
+    /// <param name="isForwarded">Whether the filter is for a prefix behind the endpoint, which is a router.</param>
     private DirectionFilter CompileDirection(
         DirectoryEntry endpoint,
         IpFamily family,
         List<string> selectors,
         Isolation isolation,
-        FilterPlace place
+        FilterPlace place,
+        bool isForwarded = false
     )
     {
         var (isInbound, verdict, policies) = isolation;
@@ -237,13 +225,16 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
         var matched = selectors.FindAll(rules.Contains);
         var podKey = policies is null ? "" : Pods.GetKey(endpoint, policies);
         var key =
-            $"{family} {isInbound} {place} {endpoint.Network} {endpoint.Names.Pod.Length > 0} {podKey} "
+            $"{family} {isInbound} {place} {isForwarded} {endpoint.Network} {endpoint.Names.Pod.Length > 0} {podKey} "
             + string.Join(' ', matched);
         if (_directions.TryGetValue(key, out var known))
             return known;
+        var opening = matched
+            .SelectMany(selector => rules[selector])
+            .Where(rule => verdict != FilterVerdict.Deny || isForwarded || Opens(rule, endpoint.Network, isInbound));
         IEnumerable<Grant> grants =
         [
-            .. GetGrants(matched.SelectMany(selector => rules[selector]), isInbound, family),
+            .. GetGrants(opening, isInbound, family),
             .. (policies ?? []).SelectMany(policy => Pods.GetGrants(endpoint, policy, isInbound, family)),
             new(new(AddressSet.Create(family, GetImplicitPeers(endpoint, isInbound, place))), PortSet.All),
         ];

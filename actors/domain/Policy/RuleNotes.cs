@@ -94,7 +94,7 @@ public sealed class RuleNotes(PolicyCompiler compiler)
                 + "clients that it masquerades, such as the containers of Docker's bridge"
             : null;
 
-    /// <summary>Names the closed networks that a selector for everyone opens in addition to the rule's own.</summary>
+    /// <summary>Says which closed networks a selector for everyone opens, or does not open.</summary>
     private string? FindExcess(AllowRule rule)
     {
         if (rule.Ports is null || !(rule.From.IsEveryone || rule.To.IsEveryone))
@@ -102,16 +102,16 @@ public sealed class RuleNotes(PolicyCompiler compiler)
         if (rule.From.IsEveryone && rule.To.IsEveryone && rule.Ports == PortRange.All)
             return "this rule allows every connection of every closed network";
         var (everyone, other) = rule.To.IsEveryone ? (rule.To, rule.From) : (rule.From, rule.To);
-        var own = other.Network is { } name ? _networks[name] : [];
-        var opened = Restricted.Where(n => !own.Contains(n)).Take(MaxNamed + 1).ToList();
-        if (opened.Count == 0 && !rule.To.IsEveryone)
-            return null;
-        var names = string.Join(", ", opened.Take(MaxNamed).Select(n => compiler.GetNames(n).First()));
-        var which =
-            opened.Count == 0 ? "every closed network"
-            : opened.Count > MaxNamed ? $"{names} and other closed networks"
-            : $"the closed network{(opened.Count > 1 ? "s" : "")} {names}";
-        return $"'{everyone}' includes the containers of {which}. To exclude containers, use {Selector.Outside}, or "
-            + $"{Selector.Internet} to exclude the LAN too";
+        var spared = Restricted.FindAll(network => compiler.NamesOtherNetwork(other, network));
+        if (spared.Count > 0)
+            return $"'{everyone}' does not open {Describe(spared)}. A closed network needs a rule that names it";
+        return other.Network is null && rule.To.IsEveryone
+            ? $"'{everyone}' includes the containers of every closed network. To exclude containers, use "
+                + $"{Selector.Outside}, or {Selector.Internet} to exclude the LAN too"
+            : null;
     }
+
+    private string Describe(List<NetworkId> networks) =>
+        string.Join(", ", networks.Take(MaxNamed).Select(n => compiler.GetNames(n).First()))
+        + (networks.Count > MaxNamed ? " or other closed networks" : "");
 }

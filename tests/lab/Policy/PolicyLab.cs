@@ -7,9 +7,9 @@ namespace IpvlanActors.Tests.Lab.Policy;
 /// <summary>A cluster and another machine on one segment. Network number N has 10.N.0.0/24 and fd0N::/64.</summary>
 internal sealed class PolicyLab(LabCluster cluster) : IAsyncDisposable
 {
+    private readonly Dictionary<string, string[]> _subnets = [];
     private Netns _machine = null!;
     private bool _isL2;
-    private int _networks;
 
     public LabHost[] Hosts => cluster.Hosts;
 
@@ -33,10 +33,10 @@ internal sealed class PolicyLab(LabCluster cluster) : IAsyncDisposable
         await lab.AddLanRoutes(lab._machine);
         foreach (var network in networks)
         {
-            var number = ++lab._networks;
+            var number = lab._subnets.Count + 1;
+            var subnets = lab._subnets[network.Split(' ')[^1]] = [$"10.{number}.0.0/24", $"fd0{number}::/64"];
             await cluster.CreateNetwork(
-                $"--subnet=10.{number}.0.0/24 --subnet=fd0{number}::/64 -o parent=eth0 -o address_probe=off "
-                    + $"{options} {network}"
+                $"--subnet={subnets[0]} --subnet={subnets[1]} -o parent=eth0 -o address_probe=off {options} {network}"
             );
         }
 
@@ -53,7 +53,11 @@ internal sealed class PolicyLab(LabCluster cluster) : IAsyncDisposable
             Publish = publish,
         };
         var endpoint = await Hosts[host].Ctl.Post<EndpointDetail>("v1/endpoints", request);
-        party = party with { Addresses = [.. endpoint.Addresses.Select(a => IPAddress.Parse(a.Split('/')[0]))] };
+        party = party with
+        {
+            Addresses = [.. endpoint.Addresses.Select(a => IPAddress.Parse(a.Split('/')[0]))],
+            Subnets = _subnets.GetValueOrDefault(party.Network!, []),
+        };
         Endpoints[party] = (Hosts[host], endpoint);
         await AddLanRoutes(container.Namespace);
         if (!_isL2)

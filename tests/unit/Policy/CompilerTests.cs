@@ -21,9 +21,9 @@ public sealed partial class CompilerTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Each_end_reaches_the_verdict_of_the_oracle_for_random_rules(int seed)
+    public void Ends_reach_the_verdict_of_the_oracle_for_random_rules(int seed)
     {
-        var (random, counts) = (new Random(seed), new int[3]);
+        var (random, counts) = (new Random(seed), new int[4]);
         for (var round = 0; round < 40; round++)
         {
             var mode = random.Pick("l2", "l3");
@@ -37,9 +37,13 @@ public sealed partial class CompilerTests
                     !oracle.Allows(flow) ? FilterVerdict.Deny
                     : oracle.NeedsRule(flow, "audit") && !oracle.HasRule(flow) ? FilterVerdict.Audit
                     : FilterVerdict.Allow;
-                counts[(int)expected]++;
+
+                // Only a closed end can tell that no matching rule names it. Otherwise each end knows the verdict.
+                var isUnnamed = oracle.HasRule(flow) && !oracle.Allows(flow);
+                var verdicts = GetVerdicts(flow, filters, compiler.Members).ToList();
+                counts[isUnnamed ? 3 : (int)expected]++;
                 if (
-                    GetVerdicts(flow, filters, compiler.Members).Any(v => v != expected)
+                    (isUnnamed ? !verdicts.Contains(expected) : verdicts.Exists(v => v != expected))
                     || Explain(compiler, entries, flow) != expected
                 )
                 {
@@ -48,7 +52,30 @@ public sealed partial class CompilerTests
             }
         }
 
-        Assert.All(counts, count => Assert.True(count > 100));
+        Assert.All(counts, count => Assert.True(count > 10));
+    }
+
+    [Theory]
+    [InlineData("red any", false)]
+    [InlineData("red 10.0.0.0/8", false)]
+    [InlineData("any blue", false)]
+    [InlineData("10.1.0.2 any", false)]
+    [InlineData("red blue", true)]
+    [InlineData("red 10.2.0.0/16", true)]
+    [InlineData("red any, any blue", true)]
+    [InlineData("any any", true)]
+    public void Closed_networks_reach_each_other_only_if_a_rule_names_each(string rules, bool isAllowed)
+    {
+        var (red, blue) = (IPAddress.Parse("10.1.0.2"), IPAddress.Parse("10.2.0.2"));
+        List<Party> parties = [new("web", "red", [red]), new("db", "blue", [blue])];
+        var typed = rules.Split(", ").Select(rule => rule.Split(' ')).Select(r => new TypedRule(r[0], r[1], "80"));
+        var modes = new Dictionary<string, string> { ["red"] = "closed", ["blue"] = "closed" };
+        var (compiler, entries) = CreateCompiler(parties, modes, "l3", [.. typed], Workloads.None);
+
+        var verdict = Explain(compiler, entries, new(parties[0], red, parties[1], blue, "tcp", 80));
+
+        Assert.Equal(isAllowed ? FilterVerdict.Allow : FilterVerdict.Deny, verdict);
+        Assert.Equal(isAllowed, compiler.HasRule(entries[parties[0]], entries[parties[1]]));
     }
 
     [Theory]
@@ -253,6 +280,7 @@ public sealed partial class CompilerTests
                 {
                     Aliases = random.Pick<string[]>([], ["web"], ["db", "web"]),
                     Labels = random.Pick<string[]>([], ["tier=front"], ["tier=back", "zone=1"]),
+                    Subnets = [$"10.{network + 1}.0.0/16", $"fd0{network + 1}::/64"],
                     Namespace = networks is ["pods"] ? random.Pick("a", "b") : "",
                     NamedPort = random.Pick(Flow.Ports),
                 }

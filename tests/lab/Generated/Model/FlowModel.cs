@@ -194,10 +194,21 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
 
     private bool IsAllowed(Flow flow) =>
         flow.From.Party.Name == flow.To.Party.Host
-        || !new[] { flow.From, flow.To }.Any(end => IsContainer(end) && model.Find(end.Network)!.IsClosed)
-        || model.Rules.Exists(rule =>
+        || (
+            IsOpened(flow.From, FindRules(flow).Select(rule => (rule.From, rule.To)))
+            && IsOpened(flow.To, FindRules(flow).Select(rule => (rule.To, rule.From)))
+        );
+
+    private List<Rule> FindRules(Flow flow) =>
+        model.Rules.FindAll(rule =>
             Matches(rule.From, flow.From) && Matches(rule.To, flow.To) && (rule.Port == "all" || rule.Port == flow.Port)
         );
+
+    /// <summary>Each generated rule names a network, so its <c>any</c> opens no other closed one.</summary>
+    private bool IsOpened(End end, IEnumerable<(string Own, string Peer)> rules) =>
+        !IsContainer(end)
+        || !model.Find(end.Network)!.IsClosed
+        || rules.Any(rule => rule.Own != "any" || rule.Peer.Split('/')[0] == end.Network);
 
     private bool IsContainer(End end) => !model.Machines.Contains(end.Party);
 

@@ -11,6 +11,9 @@ public sealed record Party(string Name, string? Network, IPAddress[] Addresses)
     /// <summary>The labels as <c>KEY=VALUE</c>.</summary>
     public string[] Labels { get; init; } = [];
 
+    /// <summary>The subnets of its network.</summary>
+    public string[] Subnets { get; init; } = [];
+
     /// <summary>A pod's namespace.</summary>
     public string Namespace { get; init; } = "";
 
@@ -69,6 +72,8 @@ public sealed record Oracle(Dictionary<string, string> Modes, List<TypedRule> Ru
         "proto/17",
     ];
 
+    private ILookup<string, IPNetwork> Subnets { get; init; } = null!;
+
     /// <summary>Generates rules that use every kind of selector and port.</summary>
     public static Oracle Generate(Random random, IReadOnlyList<Party> parties)
     {
@@ -79,7 +84,8 @@ public sealed record Oracle(Dictionary<string, string> Modes, List<TypedRule> Ru
             .Range(0, random.Next(2, 12))
             .Select(_ => new TypedRule(GenerateSelector(), GenerateSelector(), random.Pick(Services)))
             .Where(r => !(IsAddress(r.From) && IsAddress(r.To) && r.From.Contains(':') != r.To.Contains(':')));
-        return new(modes, [.. rules]);
+        var subnets = parties.SelectMany(p => p.Subnets, (p, subnet) => (p.Network, subnet));
+        return new(modes, [.. rules]) { Subnets = subnets.ToLookup(s => s.Network!, s => IPNetwork.Parse(s.subnet)) };
 
         string GenerateSelector() =>
             (random.Pick([.. parties]), random.Next(10)) switch
@@ -98,14 +104,32 @@ public sealed record Oracle(Dictionary<string, string> Modes, List<TypedRule> Ru
     public bool NeedsRule(Flow flow, string mode) =>
         new[] { flow.From, flow.To }.Any(party => party.Network is { } network && Modes[network] == mode);
 
-    public bool HasRule(Flow flow) =>
-        Rules.Exists(r =>
+    public bool HasRule(Flow flow) => FindRules(flow).Count > 0;
+
+    public bool Allows(Flow flow) =>
+        IsOpened(flow.From, FindRules(flow).Select(r => (r.From, r.To)))
+        && IsOpened(flow.To, FindRules(flow).Select(r => (r.To, r.From)));
+
+    public override string ToString() => $"{string.Join(", ", Modes)}\n{string.Join('\n', Rules)}";
+
+    private List<TypedRule> FindRules(Flow flow) =>
+        Rules.FindAll(r =>
             Matches(r.From, flow.From, flow.Source) && Matches(r.To, flow.To, flow.Destination) && Matches(r.Port, flow)
         );
 
-    public bool Allows(Flow flow) => !NeedsRule(flow, "closed") || HasRule(flow);
+    /// <summary>A rule that names another network counts for a closed party only if it names that party too.</summary>
+    private bool IsOpened(Party party, IEnumerable<(string Own, string Peer)> rules) =>
+        party.Network is not { } network
+        || Modes[network] != "closed"
+        || rules.Any(r => Names(r.Own, network) || !Modes.Keys.Any(other => other != network && NamesPeer(r.Peer, other)));
 
-    public override string ToString() => $"{string.Join(", ", Modes)}\n{string.Join('\n', Rules)}";
+    private bool NamesPeer(string selector, string network) =>
+        Names(selector, network) && (!IsAddress(selector) || Modes[network] != "open");
+
+    private bool Names(string selector, string network) =>
+        IPNetwork.TryParse(selector, out var prefix)
+            ? Subnets[network].Any(s => s.Contains(prefix.BaseAddress) && s.PrefixLength <= prefix.PrefixLength)
+            : selector.Split('/')[0] == network;
 
     private static bool IsAddress(string selector) => IPNetwork.TryParse(selector, out _);
 
