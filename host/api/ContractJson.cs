@@ -34,6 +34,7 @@ namespace IpvlanActors.Api;
 [JsonSerializable(typeof(Problem))]
 [JsonSerializable(typeof(PromoteReply))]
 [JsonSerializable(typeof(ReloadReply))]
+[JsonSerializable(typeof(PageLink))]
 [JsonSerializable(typeof(RenewCredentialRequest))]
 [JsonSerializable(typeof(RestoreAuthorityRequest))]
 [JsonSerializable(typeof(StateMessage))]

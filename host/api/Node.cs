@@ -113,6 +113,10 @@ public sealed record MergeReply(
 /// <param name="Waiting">The changed settings that require a restart.</param>
 public sealed record ReloadReply(IReadOnlyList<string> Taken, IReadOnlyList<string> Waiting);
 
+/// <summary>A link that opens the status page.</summary>
+/// <param name="Advice">What else a browser needs to open it.</param>
+public sealed record PageLink(string Url, string Advice);
+
 /// <summary>A recently removed network that can still be recovered.</summary>
 public sealed record RemovedNetworkSummary(string Id, string Name, DateTimeOffset Removed)
 {

@@ -29,7 +29,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     [BrowserFact]
     public async Task Page_shows_a_large_cluster_with_a_bounded_number_of_DOM_elements()
     {
-        var page = await browser.Open(cluster.Address);
+        var page = await browser.Open(cluster.Link);
         await Expect(page.Locator("#headline"))
             .ToContainTextAsync("h1 reaches 191 of 197 hosts that advertise routes; 2 uncertain.");
         await Expect(page.Locator("#headline"))
@@ -66,7 +66,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     [BrowserFact]
     public async Task Selecting_a_host_by_keyboard_shows_whether_it_is_reachable_and_why()
     {
-        var page = await browser.Open(cluster.Address);
+        var page = await browser.Open(cluster.Link);
         foreach (var (host, reason) in Reasons)
         {
             await page.Keyboard.PressAsync("/");
@@ -90,7 +90,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     [BrowserFact]
     public async Task Searching_for_an_address_finds_its_block_and_host()
     {
-        var page = await browser.Open(cluster.Address);
+        var page = await browser.Open(cluster.Link);
         await page.FillAsync("#search", "10.1.1.200"); // In h8's block, 10.1.1.192/26.
         await Expect(page.Locator("#answer"))
             .ToContainTextAsync("is in 10.1.1.192/26, a block owned by h8 in network net-0: unreachable — missing");
@@ -102,7 +102,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     [BrowserFact]
     public async Task Page_explains_where_to_view_the_journal_of_another_host()
     {
-        var page = await browser.Open(cluster.Address);
+        var page = await browser.Open(cluster.Link);
         await page.GotoAsync($"{cluster.Address}#/host/10.0.0.8:4053");
         await Expect(page.Locator("#detail-body")).ToContainTextAsync("To see the journal of h8, open");
         await Expect(page.Locator("#detail-body")).ToContainTextAsync("ssh -L");
@@ -124,7 +124,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
 
     private async Task AssertHostNameIsEscaped()
     {
-        var page = await browser.Open(cluster.Address);
+        var page = await browser.Open(cluster.Link);
         var (dialogs, scripts) = (0, await page.Locator("script").CountAsync());
         page.Dialog += (_, dialog) =>
         {
@@ -146,7 +146,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     [Trait("run", "full")]
     public async Task Rapid_status_changes_cause_at_most_two_screen_reader_announcements()
     {
-        var page = await browser.Open(cluster.Address);
+        var page = await browser.Open(cluster.Link);
         await Expect(page.Locator("#live")).ToContainTextAsync("3 others are unreachable");
         await page.EvaluateAsync(
             "() => { window.heard = []; new MutationObserver(() => "
@@ -168,7 +168,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     [InlineData(ColorScheme.Dark)]
     public async Task Axe_reports_no_accessibility_violations_in_either_colour_scheme(ColorScheme scheme)
     {
-        var page = await browser.Open(cluster.Address, scheme, bypassCsp: true);
+        var page = await browser.Open(cluster.Link, scheme, bypassCsp: true);
         await page.ScreenshotAsync(new() { Path = Path.Combine(Browser.ScreenshotDirectory, $"big-{scheme}.png") });
         await page.FillAsync("#search", "h7"); // Filter the page, because axe takes a minute to scan all of it.
         await page.Locator("#problems summary").ClickAsync();
@@ -190,7 +190,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
         await small.InitializeAsync();
         try
         {
-            var page = await browser.Open(small.Address, scheme);
+            var page = await browser.Open(small.Link, scheme);
             await Expect(page.Locator("#map")).ToBeHiddenAsync();
             await Expect(page.Locator("#reach [role=row]", new() { HasTextString = "h3" }).First)
                 .ToContainTextAsync("withdrawn");

@@ -22,7 +22,7 @@ public sealed class ClusterPageTests(Browser browser) : IAsyncLifetime
     {
         _cluster.SetContainers(2, "postgres");
         _cluster.SetContainers(3, "redis");
-        var page = await browser.Open(_cluster.Address);
+        var page = await browser.Open(_cluster.Link);
         var rows = page.Locator("#list .grid-row");
         await Expect(rows)
             .ToContainTextAsync(["c0h1net-0", "postgresh2net-010.1.0.66/26joined", "redish3net-010.1.0.130/26stale"]);
@@ -46,7 +46,7 @@ public sealed class ClusterPageTests(Browser browser) : IAsyncLifetime
     public async Task Endpoints_of_other_hosts_keep_updating_after_one_slow_response()
     {
         _cluster.SetContainers(2, "postgres");
-        var page = await browser.Open(_cluster.Address);
+        var page = await browser.Open(_cluster.Link);
         await Expect(page.Locator("#list")).ToContainTextAsync("postgres");
 
         // The poll during the page load can be slow too, and two slow ones in a row rightly delay the next.
@@ -71,7 +71,7 @@ public sealed class ClusterPageTests(Browser browser) : IAsyncLifetime
     public async Task Endpoint_is_shown_as_unreachable_while_the_routes_to_its_host_are_withdrawn()
     {
         _cluster.SetContainers(2, "postgres");
-        var page = await browser.Open(_cluster.Address);
+        var page = await browser.Open(_cluster.Link);
         var row = page.Locator("#list .grid-row", new() { HasTextString = "postgres" });
         await Expect(row).ToContainTextAsync("joined");
 
@@ -85,7 +85,7 @@ public sealed class ClusterPageTests(Browser browser) : IAsyncLifetime
     [BrowserFact]
     public async Task Hosts_show_their_role_version_and_certificate_and_networks_their_protection()
     {
-        var page = await browser.Open(_cluster.Address);
+        var page = await browser.Open(_cluster.Link);
         var (hosts, soon) = (page.Locator("#reach .grid-row"), DateTime.UtcNow.AddDays(10.5));
         var id = new Domain.Addressing.HostId(new Guid(2, 1, 1, new byte[8]));
         await page.RouteAsync("**/v1/cluster/certificates", route =>
@@ -120,7 +120,7 @@ public sealed class ClusterPageTests(Browser browser) : IAsyncLifetime
     [BrowserFact]
     public async Task Headline_reports_no_hosts_until_the_page_has_connected()
     {
-        var page = await browser.Open(_cluster.Address);
+        var page = await browser.Open(_cluster.Link);
         await page.RouteAsync("**/v1/events*", route => route.AbortAsync());
         await page.ReloadAsync();
 
@@ -137,7 +137,7 @@ public sealed class ClusterPageTests(Browser browser) : IAsyncLifetime
         await alone.InitializeAsync();
         try
         {
-            var headline = (await browser.Open(alone.Address)).Locator("#headline");
+            var headline = (await browser.Open(alone.Link)).Locator("#headline");
             await Expect(headline).ToHaveTextAsync("h1 is the only host.");
 
             alone.Disconnect("this host is waiting to rejoin its cluster");
@@ -155,7 +155,7 @@ public sealed class ClusterPageTests(Browser browser) : IAsyncLifetime
     {
         _cluster.SetContainers(2, "a", "b", "c");
         _cluster.SetContainers(4, "d", "e");
-        var page = await browser.Open(_cluster.Address);
+        var page = await browser.Open(_cluster.Link);
         var card = page.Locator(".card", new() { HasTextString = "net-0" });
         await Expect(card.Locator(".usage")).ToHaveTextAsync("6 of 65,533 addresses in use (<0.1 %)");
         Assert.Equal(6.0 / 65_533, await card.Locator("meter").EvaluateAsync<double>("meter => meter.value"), 6);

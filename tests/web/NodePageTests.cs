@@ -30,7 +30,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     [BrowserFact]
     public async Task Page_shows_new_networks_and_endpoints_without_a_reload()
     {
-        var page = await browser.Open(_listener.Address);
+        var page = await browser.Open(_listener.Link);
         await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("0");
         await Expect(page.Locator("#first-network")).ToBeVisibleAsync();
         await Expect(page.Locator("#no-networks")).ToBeHiddenAsync();
@@ -52,7 +52,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     {
         await _node.Create("lan", "10.1.0.0/24", L3);
         var id = (await _node.Join("lan", _host.Container("c1"))).Network.Value;
-        var page = await browser.Open(_listener.Address);
+        var page = await browser.Open(_listener.Link);
 
         await page.FillAsync("#search", id[6..16]);
         await Expect(page.Locator("#no-networks")).ToBeVisibleAsync();
@@ -69,7 +69,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
             new ChangePolicyCommand([new("any", "shop/db", ["443"])], [])
         );
         _host.Filters.Denials = [new(address.Offset(9), address, new(6, 22, 22), IsAudit: false, 3, TimeSpan.Zero)];
-        var page = await browser.Open(_listener.Address);
+        var page = await browser.Open(_listener.Link);
 
         await page.ClickAsync("#tab-rules");
         await Expect(page.Locator("#list [role=row]").Last).ToContainTextAsync("443/tcp");
@@ -91,7 +91,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
             [new(_node.Context.Host, "h1:1", "Up", true, true, true)],
             "h1:1"
         );
-        var page = await browser.Open(_listener.Address);
+        var page = await browser.Open(_listener.Link);
 
         await Choose(then);
         await Expect(page.Locator("#past-networks [role=row]").Last).ToHaveTextAsync("webl310.1.0.0/241");
@@ -117,7 +117,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         var create = TestNode.BuildCreate("web", "10.1.0.0/16", L3);
         var request = create.Request with { Ranges = ["10.1.0.0/29"], AuxAddresses = [new("nas", "10.1.0.7")] };
         await _node.AssertSuccess<NetworkReply>(create with { Request = request });
-        var page = await browser.Open(_listener.Address);
+        var page = await browser.Open(_listener.Link);
         foreach (var name in new[] { "c1", "c2", "c3", "c4" })
             await _node.Join("web", _host.Container(name));
 
@@ -129,7 +129,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     {
         await _node.Create("web", "10.1.0.0/24", L3);
         await _node.Join("web", _host.Container("c1"));
-        var page = await browser.Open(_listener.Address);
+        var page = await browser.Open(_listener.Link);
         await page.Locator("#list [role=rowheader]").First.ClickAsync();
 
         await Expect(page.Locator("#detail-title")).ToHaveTextAsync("c1");
@@ -148,7 +148,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     {
         await _node.Create("web", "10.1.0.0/24", L3);
         await _node.Join("web", _host.Container("c1"));
-        var page = await browser.Open(_listener.Address);
+        var page = await browser.Open(_listener.Link);
         await page.Locator("#networks h3").GetByText("web").ClickAsync();
         await page.Locator(".chip", new() { HasTextString = "on this host" }).ClickAsync();
         await Expect(page.Locator("#at-what")).ToContainTextAsync("AddressAllocated");
@@ -169,7 +169,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     {
         await _node.Create("web", "10.1.0.0/24", L3);
         await _node.Join("web", _host.Container("c1"));
-        var page = await browser.Open(_listener.Address);
+        var page = await browser.Open(_listener.Link);
         await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("1");
 
         await _listener.Close();
@@ -183,9 +183,27 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     }
 
     [BrowserFact]
+    public async Task Page_without_the_current_key_names_the_command_that_prints_a_link()
+    {
+        var page = await browser.Open(_listener.Link);
+        Assert.Equal(_listener.Address.ToString(), page.Url);
+        await _listener.Close();
+        _listener.Key = "restarted";
+        await Start();
+
+        await page.ReloadAsync();
+        await Expect(page.Locator("#locked")).ToBeVisibleAsync();
+        await Expect(page.Locator("#locked code")).ToHaveTextAsync("ipvlanctl page");
+        await page.GotoAsync(_listener.Link.ToString());
+
+        await Expect(page.Locator("#connection")).ToHaveTextAsync("live");
+        await Expect(page.Locator("#locked")).ToBeHiddenAsync();
+    }
+
+    [BrowserFact]
     public async Task Page_loads_only_same_origin_resources_and_supports_ETag_caching()
     {
-        var page = await browser.Open(_listener.Address);
+        var page = await browser.Open(_listener.Link);
         var requestedUrls = new List<string>();
         page.Request += (_, request) => requestedUrls.Add(request.Url);
         await page.ReloadAsync();
@@ -205,7 +223,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         using var conditionalRequest = new HttpRequestMessage(HttpMethod.Get, "/");
         conditionalRequest.Headers.IfNoneMatch.Add(first.Headers.ETag!);
         Assert.Equal(HttpStatusCode.NotModified, (await http.SendAsync(conditionalRequest)).StatusCode);
-        Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync("/page/nothing.js")).StatusCode);
+        Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync($"/page/nothing.js?key={_listener.Key}")).StatusCode);
     }
 
     /// <summary>
@@ -214,7 +232,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     [BrowserFact]
     public async Task Bidirectional_control_characters_are_replaced_in_displayed_text()
     {
-        var page = await browser.Open(_listener.Address);
+        var page = await browser.Open(_listener.Link);
         var html = await page.EvaluateAsync<string>(
             """
             async () => {
@@ -231,7 +249,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     [BrowserFact]
     public async Task Selected_colour_scheme_persists_across_reloads()
     {
-        var page = await browser.Open(_listener.Address);
+        var page = await browser.Open(_listener.Link);
         var light = await GetBackgroundColour(page);
         await page.SelectOptionAsync("#theme", "dark");
         Assert.NotEqual(light, await GetBackgroundColour(page));

@@ -52,7 +52,7 @@ public sealed class PolicyPageTests(Browser browser) : IAsyncLifetime
     [BrowserFact]
     public async Task Map_shows_a_denied_connection_as_allowed_after_the_suggested_rule_is_added()
     {
-        var page = await browser.Open(_listener.Address, bypassCsp: true);
+        var page = await browser.Open(_listener.Link, bypassCsp: true);
         await Expect(page.Locator(".card:has(.is-protected) h3")).ToHaveTextAsync(["shop l3 on eth0 closed"]);
         await page.ClickAsync("#tab-connections");
         await Expect(page.Locator(".connections .is-allowed")).ToHaveCountAsync(3);
@@ -76,7 +76,7 @@ public sealed class PolicyPageTests(Browser browser) : IAsyncLifetime
             .Range(0, 60)
             .Select(n => new Domain.Policy.RuleRequest($"shop/job{n}", "shop/db", ["80"]));
         await _node.AssertSuccess<RuleChanges>(new ChangePolicyCommand([.. rules], []));
-        var page = await browser.Open(_listener.Address);
+        var page = await browser.Open(_listener.Link);
         await page.ClickAsync("#tab-connections");
 
         await Expect(page.Locator(".connections .is-denied")).ToHaveCountAsync(2);
@@ -90,7 +90,7 @@ public sealed class PolicyPageTests(Browser browser) : IAsyncLifetime
     [BrowserFact]
     public async Task Phone_shows_addresses_and_states_in_full_without_scrolling_sideways()
     {
-        var page = await browser.Open(_listener.Address);
+        var page = await browser.Open(_listener.Link);
         await page.SetViewportSizeAsync(360, 740);
         await Expect(page.Locator("#list.is-stacked .grid-row")).ToHaveCountAsync(4);
         foreach (var tab in (string[])["endpoints", "blocks", "denials", "connections"])

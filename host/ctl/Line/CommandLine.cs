@@ -67,6 +67,7 @@ internal static class CommandLine
             "Maintenance commands",
             DockerCommands.Build(globals),
             JournalCommands.Build(globals),
+            PageCommand.Build(globals),
             ReloadCommand.Build(globals),
             NodeCommands.Uninstall(globals),
             NodeCommands.Version(globals),

@@ -2,6 +2,7 @@ using System.Text.Json.Serialization.Metadata;
 using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Features.Policy;
 using IpvlanActors.Daemon.Machine;
+using IpvlanActors.Daemon.Web;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -89,9 +90,7 @@ internal static partial class ApiServer
     }
 
     /// <summary>Maps the API routes shared by all listeners.</summary>
-    /// <param name="isPublic">
-    /// Whether any local user can reach the listener. If so, expensive routes are omitted.
-    /// </param>
+    /// <param name="isPublic">Whether the listener is the status page's, which omits expensive routes.</param>
     public static void Map(IEndpointRouteBuilder app, DaemonContext daemon, bool isPublic)
     {
         NetworkApi.Map(app, daemon.Node);
@@ -110,6 +109,7 @@ internal static partial class ApiServer
             return;
         HistoryApi.MapEvents(app, daemon.Node);
         EnrolmentApi.Map(app, daemon.Enrolment);
+        PageAccess.Map(app, daemon);
         WhoisApi.Map(app, daemon.Node);
         JournalApi.MapCompaction(app, daemon);
     }

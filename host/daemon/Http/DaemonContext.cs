@@ -4,6 +4,7 @@ using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using IpvlanActors.Daemon.Runtimes.Podman;
 using IpvlanActors.Daemon.Security;
+using IpvlanActors.Daemon.Web;
 
 namespace IpvlanActors.Daemon.Http;
 
@@ -29,6 +30,8 @@ internal sealed class DaemonContext(Node node, DaemonSettings settings, long sta
 
     /// <summary>The host's TLS credentials, or null if TLS is off or the files have not been usable yet.</summary>
     public HostCredentials? Credentials { get; set; } = HostCredentials.TryLoad(settings.Tls);
+
+    public string PageKey { get; init; } = PageAccess.CreateKey();
 
     /// <summary>The reload handler, or null if reloading is unavailable.</summary>
     public NodeReload? Reload { get; set; }

@@ -11,12 +11,15 @@ namespace IpvlanActors.Daemon.Web;
 /// </summary>
 internal static class WebListeners
 {
+    /// <summary>Also names the job, and the group of its health condition.</summary>
+    public const string PageSetting = "ipvland.web";
+
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(30);
 
     /// <summary>Completes after one attempt for each listener. The runner closes them on shutdown.</summary>
     public static async Task Open(DaemonContext daemon, NodeTelemetry telemetry, JobRunner jobs)
     {
-        await Serve("ipvland.web", daemon.Settings.Web, "the web page and metrics are unavailable", WebServer.Start);
+        await Serve(PageSetting, daemon.Settings.Web, "the web page and metrics are unavailable", WebServer.Start);
         await Serve("ipvland.metrics", daemon.Settings.Metrics, "remote scrapes fail", MetricsServer.Start);
 
         Task Serve(

@@ -10,7 +10,7 @@ namespace IpvlanActors.Daemon.Web;
 
 /// <summary>
 /// The read-only TCP listener for the web page, metrics and API queries. On a non-loopback address it requires TLS and
-/// a client certificate signed by the cluster's CA.
+/// a client certificate signed by the cluster's CA. On loopback, queries need the key of <see cref="PageAccess"/>.
 /// </summary>
 internal static class WebServer
 {
@@ -53,6 +53,7 @@ internal static class WebServer
         app.Use(next => CheckCertificates(next, daemon));
         app.Use(PageFiles.Serve);
         app.UseOpenTelemetryPrometheusScrapingEndpoint(telemetry.Metrics, null, MetricsPath, null, null);
+        app.Use((context, next) => PageAccess.Require(context, next, daemon.PageKey));
         app.UseMiddleware<QueryLimits>(TimeProvider.System);
         app.Use(RouteValues.DecodeSlashes);
         ApiServer.Map(app, daemon, isPublic: true);

@@ -23,6 +23,8 @@ internal static class HostCounters
     /// <summary>Returns the headers and body of a successful response from the daemon's web port.</summary>
     public static async Task<string> ReadWebPage(this LabHost host, string path)
     {
+        if (path.StartsWith("/v1/", StringComparison.Ordinal))
+            path += new Uri(await host.Ctl.RunChecked("page --format {{.url}}")).Query;
         using var timeout = new CancellationTokenSource(Machine.ScaleTimeout(10));
         using var client = host.Namespace.Enter(() => new TcpClient(AddressFamily.InterNetwork));
         try

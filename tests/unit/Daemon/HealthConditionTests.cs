@@ -69,7 +69,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
         await Eventually.True(() => Codes.Contains(Code), "the failure is reported");
         await Execute("DELETE FROM snapshot WHERE 0");
 
-        var status = await http.GetFromJsonAsync("/v1/status", ContractJson.Default.NodeStatus);
+        var status = await http.GetFromJsonAsync($"/v1/status?key={_daemon.PageKey}", ContractJson.Default.NodeStatus);
         var condition = Assert.Single(status!.Conditions, c => c is { Code: Code, Severity: "error" });
         Assert.Contains($"{condition.Text}. {condition.Advice}", status.Problems);
         Assert.Contains(Doctor.CreateReport([.. NodeHealth.Evaluate(Models)]).Findings, f =>
@@ -117,7 +117,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
             await DiskChecks.Test(_daemon);
 
             await Eventually.True(() => GetPublishedState() == DiskState.Hung, "the feed reports the disk");
-            var status = await http.GetFromJsonAsync("/v1/status", ContractJson.Default.NodeStatus);
+            var status = await http.GetFromJsonAsync($"/v1/status?key={_daemon.PageKey}", ContractJson.Default.NodeStatus);
             Assert.Single(status!.Conditions, c => c is { Code: Code, Severity: "error" });
             Assert.Matches($"ipvland_health_conditions{{.*\"{Code}\".*}} 1", await http.GetStringAsync("/metrics"));
             using var ready = await http.GetAsync("/readyz");

@@ -52,6 +52,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
             Web = new(IPAddress.Loopback, _port),
         };
         var daemon = new DaemonContext(_host.Node, settings, 0, DateTimeOffset.UtcNow);
+        _http.DefaultRequestHeaders.Authorization = new("Bearer", daemon.PageKey);
         _telemetry = new(daemon, enableScraping: true);
         _web = await WebServer.Start(daemon, _telemetry);
     }
@@ -212,6 +213,21 @@ public sealed partial class MetricsTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.OK, (await _http.GetAsync("/v1/status")).StatusCode);
         // The doctor route is not exposed, because it creates links and pings all hosts.
         Assert.Equal(HttpStatusCode.NotFound, (await _http.GetAsync("/v1/doctor")).StatusCode);
+    }
+
+    [Theory]
+    [InlineData("/metrics", HttpStatusCode.OK)]
+    [InlineData("/livez", HttpStatusCode.OK)]
+    [InlineData("/", HttpStatusCode.OK)]
+    [InlineData("/v1/directory/endpoints", HttpStatusCode.Unauthorized)]
+    [InlineData("/V1/policy/rules?key=", HttpStatusCode.Unauthorized)]
+    [InlineData("/v1/events?from=0&key=00000000000000000000000000000000", HttpStatusCode.Unauthorized)]
+    [InlineData("/v1/page", HttpStatusCode.Unauthorized)]
+    public async Task Web_listener_serves_no_data_without_the_key(string path, HttpStatusCode expected)
+    {
+        _http.DefaultRequestHeaders.Authorization = null;
+
+        Assert.Equal(expected, (await _http.GetAsync(path)).StatusCode);
     }
 
     private static double Value(string scraped, string name, params string[] labels)

@@ -76,6 +76,8 @@ public sealed class SyntheticCluster : IAsyncLifetime
 
     public Uri Address => _listener.Address;
 
+    public Uri Link => _listener.Link;
+
     private ReadModels ReadModels => _context.ReadModels;
 
     public async Task InitializeAsync()

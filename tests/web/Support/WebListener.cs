@@ -15,7 +15,11 @@ internal sealed class WebListener : IAsyncDisposable
     private WebApplication? _web;
     private NodeTelemetry? _telemetry;
 
+    public string Key { get; set; } = PageAccess.CreateKey();
+
     public Uri Address => new($"http://127.0.0.1:{_port}/");
+
+    public Uri Link => new(Address, $"?key={Key}");
 
     public async Task Open(Node node, string folder)
     {
@@ -23,7 +27,7 @@ internal sealed class WebListener : IAsyncDisposable
         {
             Web = new(IPAddress.Loopback, _port),
         };
-        var context = new DaemonContext(node, settings, 0, DateTimeOffset.UtcNow);
+        var context = new DaemonContext(node, settings, 0, DateTimeOffset.UtcNow) { PageKey = Key };
         _telemetry = new(context, enableScraping: true);
         _web = await WebServer.Start(context, _telemetry);
     }

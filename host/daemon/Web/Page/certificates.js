@@ -1,5 +1,7 @@
 // Polls when each host's certificate expires. The request involves every host, so it is rare.
 
+import { get } from './api.js';
+
 /** @typedef {{hostId: string, expires: string|null, failure: string}} Certificate */
 /** @typedef {{text: string, detail: string, isDue: boolean}} Expiry */
 
@@ -18,7 +20,7 @@ const DUE_DAYS = 30;
  */
 export async function watchCertificates(onRead) {
   for (;;) {
-    const response = await fetch('/v1/cluster/certificates', { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => null);
+    const response = await get('/v1/cluster/certificates', AbortSignal.timeout(TIMEOUT_MS)).catch(() => null);
     /** @type {Certificate[]|null} */
     const list = response?.ok ? await response.json().catch(() => null) : null;
     if (list !== null) onRead(new Map(list.map((certificate) => [certificate.hostId, certificate])));

@@ -1,5 +1,7 @@
 // Polls the data that the event stream does not carry: other hosts' endpoints, and the networks' definitions.
 
+import { get } from './api.js';
+
 /** @typedef {import('./usage.js').Definition} Definition */
 /**
  * @typedef {object} Endpoint
@@ -76,7 +78,7 @@ const sleep = (milliseconds) => new Promise((resolve) => setTimeout(resolve, mil
  * @returns {Promise<string>}
  */
 async function read(path) {
-  const response = await fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  const response = await get(path, AbortSignal.timeout(TIMEOUT_MS));
   if (!response.ok) throw new Error(`GET ${path} returned ${response.status}`);
   return response.text();
 }

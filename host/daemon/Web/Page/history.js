@@ -1,5 +1,6 @@
 // The time control: lists the networks, endpoints and rules of the whole cluster at a past time.
 
+import { get } from './api.js';
 import { el, setText } from './dom.js';
 import { withDisplayNames } from './directory.js';
 import { Grid } from './grid.js';
@@ -146,7 +147,7 @@ function compare(past, present) {
 async function replay(time) {
   if (time !== 'now' && Number.isNaN(time.getTime())) return { state: null, notes: ['invalid time.'] };
   const path = `/v1/history/state?at=${time === 'now' ? time : encodeURIComponent(time.toISOString())}`;
-  const response = await fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => null);
+  const response = await get(path, AbortSignal.timeout(TIMEOUT_MS)).catch(() => null);
   const body = await response?.json().catch(() => null);
   if (!response?.ok || !body) return { state: null, notes: [body?.detail ?? 'this host did not reply.'] };
   const state = /** @type {PastState} */ (body);

@@ -1,5 +1,6 @@
 // The journal of one thing, and a way back in time: its state as at any of its events, and what that event changed.
 
+import { get } from './api.js';
 import { batched, el, setText } from './dom.js';
 
 const PAGE = 200;
@@ -150,7 +151,7 @@ const when = (at) => new Date(at).toISOString().replace('T', ' ');
 /** @returns null: there is no such thing in this host's journal, or the node does not answer. */
 async function ask(id, rest) {
   try {
-    const answer = await fetch(`/v1/journal/${encodeURIComponent(id)}${rest}`, { headers: { Accept: 'application/json' } });
+    const answer = await get(`/v1/journal/${encodeURIComponent(id)}${rest}`);
     return answer.ok ? await answer.json() : null;
   } catch {
     return null;

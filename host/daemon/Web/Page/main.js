@@ -1,5 +1,6 @@
 // Puts the parts together: the stream fills the model, each frame draws what has changed, the address bar says what is open.
 
+import { get } from './api.js';
 import { watchCertificates } from './certificates.js';
 import { batched, byId, el, printable, setText } from './dom.js';
 import { Detail } from './detail.js';
@@ -112,6 +113,7 @@ follow('/v1/events?only=state', {
     model = whole;
     if (!document.body.classList.contains('is-drawn')) performance.mark('first');
     document.body.classList.add('is-drawn');
+    byId('locked').hidden = true;
     setConnection(true);
     if (directory === null) startDirectory();
     drawAll();
@@ -121,7 +123,11 @@ follow('/v1/events?only=state', {
     if (lists.note(message, before)) dirty.add('change');
     draw();
   },
-  lost: () => document.body.classList.contains('is-lost') || setConnection(false),
+  async lost() {
+    if (!document.body.classList.contains('is-lost')) setConnection(false);
+    const response = await get('/v1/version').catch(() => null);
+    byId('locked').hidden = response?.status !== 401;
+  },
 });
 
 byId('search').addEventListener('input', (event) => {

@@ -1,5 +1,6 @@
 // Lists the policy rules and recent denials. They are read only while shown, because denials involve every host.
 
+import { get } from './api.js';
 import { getConnections } from './connections.js';
 
 /** @typedef {{from: string, to: string, port: string, as: string, rule: string, note: string}} Rule */
@@ -99,7 +100,7 @@ export async function pollList(list, signal, onRead) {
  */
 async function read(list) {
   const bodies = await Promise.all(list.paths.map(async (path) => {
-    const response = await fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => null);
+    const response = await get(path, AbortSignal.timeout(TIMEOUT_MS)).catch(() => null);
     return response?.ok ? response.json().catch(() => null) : null;
   }));
   if (bodies.includes(null)) return { rows: [], notes: ['ipvland did not return this list.'] };

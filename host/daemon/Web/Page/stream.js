@@ -1,5 +1,6 @@
 // Follows the node. The browser reconnects by itself; each time the node says `reset`, all that there is, `live`, then news.
 
+import { getKey } from './api.js';
 import { Model } from './model.js';
 
 const AGAIN_MS = 5000;
@@ -9,7 +10,7 @@ const AGAIN_MS = 5000;
  * `lost()`: the node does not answer, and what is shown is as of then.
  */
 export function follow(url, to) {
-  const source = new EventSource(url);
+  const source = new EventSource(`${url}&key=${getKey()}`);
   let model = new Model();
   let isLive = false;
   const again = () => {
