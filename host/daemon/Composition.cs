@@ -185,6 +185,7 @@ public static class Composition
                 $$"""
                 akka.remote.dot-netty.tcp.hostname = "{{settings.Bind}}"
                 akka.remote.dot-netty.tcp.port = {{settings.Port.ToString(CultureInfo.InvariantCulture)}}
+                akka.remote.dot-netty.tcp.accept-connections = {{(settings.OpensClusterPort ? "on" : "off")}}
                 """
             )
             .WithFallback(settings.Tls is null ? Akka.Configuration.Config.Empty : HoconFiles.ClusterTls)

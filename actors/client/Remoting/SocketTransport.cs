@@ -49,6 +49,12 @@ internal sealed class SocketTransport : Transport
         );
         _dialer = new(local, _context);
         var akka = new TaskCompletionSource<IAssociationEventListener>();
+        if (!Config.GetBoolean("accept-connections", true))
+        {
+            socket.Dispose();
+            return (local, akka);
+        }
+
         _ = akka.Task.ContinueWith(
             listener => new ConnectionAcceptor(local, listener.Result, _context).Run(socket),
             CancellationToken.None,

@@ -102,6 +102,9 @@ public sealed record DaemonSettings(
     /// <summary>Whether client services may send commands through the cluster port.</summary>
     public bool ServesClients { get; init; }
 
+    /// <summary>Whether another host or a client has a reason to connect.</summary>
+    public bool OpensClusterPort => Tls is not null || ServesClients || Seeds.Count > 0 || !IPAddress.IsLoopback(Bind);
+
     /// <summary>Whether Akka.NET generates its debug messages.</summary>
     public bool LogsDebug => LogLevel == "DEBUG";
 

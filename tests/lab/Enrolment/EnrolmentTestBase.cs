@@ -20,5 +20,6 @@ public abstract class EnrolmentTestBase : OwnClusterTestBase
         Assert.Equal("standalone,127.0.0.1:4053", status);
         Assert.False(File.Exists(GetPath(host, "ca.key")));
         await WaitUntilSettled(host);
+        Assert.DoesNotContain(":4053 ", (await host.Namespace.Run("ss", "-tln")).Out, StringComparison.Ordinal);
     }
 }
