@@ -16,7 +16,10 @@ public sealed record ApplyNetworks(IReadOnlyList<CreateNetwork> Networks) : Ipvl
     /// <summary>The names of networks that must exist, and that are neither changed nor removed.</summary>
     public IReadOnlyList<string> External { get; init; } = [];
 
-    /// <summary>The value of the label <c>ipvland.project</c> on the networks that this request creates.</summary>
+    /// <summary>
+    /// The value of the label <c>ipvland.project</c> on the networks that this request creates. The project
+    /// <c>default</c> labels and prunes none.
+    /// </summary>
     public string Project { get; init; } = "default";
 
     /// <summary>Whether to validate the request and return its changes without making them.</summary>

@@ -6,7 +6,8 @@ namespace IpvlanActors.Api;
 /// <param name="Networks">The networks to create or update. An omitted setting is reset to its default.</param>
 /// <param name="External">The names of networks that must exist, and that are neither changed nor removed.</param>
 /// <param name="Project">
-/// The value of the label <c>ipvland.project</c> on the networks that this request creates. Defaults to <c>default</c>.
+/// The value of the label <c>ipvland.project</c> on the networks that this request creates. Without it, or with
+/// <c>default</c>, the request labels and prunes none.
 /// </param>
 /// <param name="DryRun">Whether to validate the request and return its changes without making them.</param>
 /// <param name="Prune">Whether to remove the project's networks that the request does not list.</param>

@@ -5,14 +5,18 @@ namespace IpvlanActors.Api;
 /// <summary>A request to add and remove policy rules in one step.</summary>
 /// <param name="Allow">The rules to add. One that exists is no error.</param>
 /// <param name="Remove">The rules to remove. One without ports stands for all rules between its selectors.</param>
-/// <param name="Prune">Whether to remove every rule that is not in <c>allow</c>.</param>
+/// <param name="Prune">Whether to remove the project's rules, or else all rules, that are not in <c>allow</c>.</param>
 /// <param name="DryRun">Whether to report the changes without making them.</param>
+/// <param name="Project">The project that lists the rules in <c>allow</c>.</param>
+/// <param name="Complete">Whether <c>allow</c> lists the rules of all projects, so that none is recorded.</param>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 public sealed record PolicyRequest(
     IReadOnlyList<RequestedRule>? Allow = null,
     IReadOnlyList<RequestedRule>? Remove = null,
     bool Prune = false,
-    bool DryRun = false
+    bool DryRun = false,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] string? Project = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Complete = false
 );
 
 /// <summary>A policy rule.</summary>

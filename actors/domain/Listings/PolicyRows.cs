@@ -81,6 +81,9 @@ public sealed record DenialReport(IReadOnlyList<DenialDetail> Denials, IReadOnly
 /// <summary>The result of a change to the policy.</summary>
 public sealed record RuleChanges(IReadOnlyList<RuleDetail> Added, IReadOnlyList<RuleDetail> Removed)
 {
+    /// <summary>The number of rules that pruning a project keeps, although its file does not list them.</summary>
+    public int Kept { get; init; }
+
     /// <summary>The hosts that have not confirmed the rules.</summary>
     public IReadOnlyList<PendingHost> PendingHosts { get; init; } = [];
 }

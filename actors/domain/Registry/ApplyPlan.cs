@@ -7,6 +7,7 @@ public sealed record DesiredNetworks(ImmutableArray<NetworkRequest> Definitions)
     /// <summary>The label in which a network records the project that created it.</summary>
     public const string ProjectLabel = "ipvland.project";
 
+    /// <summary>The project of files without a name. They are unrelated, so it owns no networks.</summary>
     public const string DefaultProject = "default";
 
     /// <summary>The maximum number of definitions and external networks together.</summary>
@@ -21,6 +22,17 @@ public sealed record DesiredNetworks(ImmutableArray<NetworkRequest> Definitions)
     public bool Prune { get; init; }
 
     public IEnumerable<string> Names => Definitions.Select(d => d.Name).Concat(External);
+
+    /// <summary>Returns an error if the text is not the name of a project, or null.</summary>
+    public static Refusal? CheckProject(string name) =>
+        name.Length is > 0 and <= InputLimits.MaxNetworkNameLength
+        && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-')
+            ? null
+            : new(
+                RefusalCodes.NameInvalid,
+                $"invalid project name '{name}'. Use 1 to {InputLimits.MaxNetworkNameLength} letters, digits, '_', '.' "
+                    + "or '-'."
+            );
 
     /// <summary>Returns an error if the request is too large to validate, or null otherwise.</summary>
     public Refusal? CheckLimits()

@@ -56,24 +56,14 @@ public sealed class ApplyPlanner
         return new([.. _steps.OrderBy(s => s.Action)], kept, [.. _errors]) { Warnings = [.. _warnings] };
     }
 
+    private bool HasProject => _desired.Project != DesiredNetworks.DefaultProject;
+
     private NetworkId? Find(string name) => _state.FindByName(name);
 
     private void CheckRequest()
     {
-        if (
-            _desired.Project.Length is 0 or > InputLimits.MaxNetworkNameLength
-            || !_desired.Project.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-')
-        )
-        {
-            _errors.Add(
-                new(
-                    RefusalCodes.NameInvalid,
-                    $"invalid project name '{_desired.Project}'. Use 1 to {InputLimits.MaxNetworkNameLength} letters, "
-                        + "digits, '_', '.' or '-'."
-                )
-            );
-        }
-
+        if (DesiredNetworks.CheckProject(_desired.Project) is { } invalid)
+            _errors.Add(invalid);
         if (_desired.Prune && !_desired.Names.Any())
         {
             _errors.Add(
@@ -85,9 +75,8 @@ public sealed class ApplyPlanner
             );
         }
 
-        // An export has no project of its own, so it may restore the labels of any project unless it also prunes.
-        var isProjectChosen = _desired.Prune || _desired.Project != DesiredNetworks.DefaultProject;
-        foreach (var definition in _desired.Definitions.Where(_ => isProjectChosen))
+        // An export has no project of its own, so it may restore the labels of any project.
+        foreach (var definition in _desired.Definitions.Where(_ => HasProject))
         {
             if (GetProject(definition.Labels) is { } other && other != _desired.Project)
             {
@@ -111,7 +100,7 @@ public sealed class ApplyPlanner
         var byOwnership = _state
             .Networks.Where(n => !listed.Contains(n.Value.Name))
             .OrderBy(n => n.Value.Name, StringComparer.Ordinal)
-            .ToLookup(n => GetProject(n.Value.Labels) == _desired.Project);
+            .ToLookup(n => HasProject && GetProject(n.Value.Labels) == _desired.Project);
         foreach (var (id, spec) in byOwnership[true])
         {
             _steps.Add(new(ApplyAction.Remove, id, spec));
@@ -159,7 +148,7 @@ public sealed class ApplyPlanner
 
     private void PlanCreation(NetworkId id, NetworkRequest definition)
     {
-        definition = WithProject(definition);
+        definition = HasProject ? WithProject(definition) : definition;
         // An IPv6-only network may leave the choice of its subnet to the host, so validate it as if it had IPv4.
         var needsOnlyDefaultV6 = definition is { Ipv6: true, Subnets.IsEmpty: true };
         var (spec, invalid) = NetworkSpecReader.Read(needsOnlyDefaultV6 ? definition with { Ipv4 = true } : definition);

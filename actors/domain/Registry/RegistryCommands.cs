@@ -107,4 +107,10 @@ public sealed record RecordCredential(CredentialIssued Credential, bool IsRenewa
 /// <summary>Adds and removes policy rules, given in their stored form.</summary>
 /// <param name="Prunes">Whether to remove every rule that is not added.</param>
 public sealed record ChangePolicy(Stamp Stamp, ValueList<string> Add, ValueList<string> Remove, bool Prunes)
-    : RegistryCommand(Stamp);
+    : RegistryCommand(Stamp)
+{
+    /// <summary>The claims to add. See <see cref="Policy.RuleClaim"/>.</summary>
+    public ValueList<string> Claim { get; init; }
+
+    public ValueList<string> Release { get; init; }
+}

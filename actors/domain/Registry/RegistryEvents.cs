@@ -141,7 +141,14 @@ public sealed record PolicyChanged(
     long Revision,
     ValueList<string> Added,
     ValueList<string> Removed
-) : RegistryEvent(Stamp);
+) : RegistryEvent(Stamp)
+{
+    /// <summary>The new claims. See <see cref="Policy.RuleClaim"/>.</summary>
+    public ValueList<string> Claimed { get; init; }
+
+    /// <summary>The claims that end although their rule remains. Those of a removed rule end with it.</summary>
+    public ValueList<string> Released { get; init; }
+}
 
 /// <summary>Replaces the stream's events up to its own sequence number, in a snapshot or after compaction.</summary>
 /// <param name="State">The state after the replaced events.</param>

@@ -16,8 +16,11 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
 {
     private const int MaxRefusals = 100;
 
-    /// <summary>Whether to remove every rule that is not in <see cref="Allow"/>.</summary>
+    /// <summary>Whether to remove the project's rules, or else all rules, that are not in <see cref="Allow"/>.</summary>
     public bool Prunes { get; init; }
+
+    /// <summary>The project whose file lists <see cref="Allow"/>, or null.</summary>
+    public string? Project { get; init; }
 
     public bool IsDryRun { get; init; }
 
@@ -35,7 +38,8 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
                 $"the request has {count} rules, but the limit is {RuleSet.MaxRules}. Combine rules with labels, "
                     + "prefixes or port ranges."
             )
-            : null;
+        : Project is null ? null
+        : DesiredNetworks.CheckProject(Project);
 
     public override async Task<Result<RuleChanges>> Handle(CommandContext context)
     {
@@ -50,14 +54,19 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
         var remove = Remove.SelectMany(r => FindRules(r, existing, refusals)).Distinct().ToImmutableArray();
         if (refusals.Count > 0)
             return new Refused([.. refusals.Distinct().Take(MaxRefusals)]);
-        if (!IsDryRun && await Apply(new(context.Now(), add, remove, Prunes), context) is { } refused)
+        var change = new ChangePolicy(context.Now(), add, remove, Prunes && Project is null);
+        if (Project is not null)
+            change = PolicyRules.ForProject(change, current, Project, Prunes);
+        if (!IsDryRun && await Apply(change, context) is { } refused)
             return refused;
+        var removed = (change.Prunes ? current.Rules : change.Remove.AsEnumerable()).Except(add).ToList();
         var notes = new RuleNotes(new(models.Policy.GetInput()));
         return new RuleChanges(
             [.. RuleListBuilder.Describe(add.Where(r => !current.Rules.Contains(r)), notes)],
-            [.. RuleListBuilder.Describe((Prunes ? current.Rules : remove.AsEnumerable()).Except(add), null)]
+            [.. RuleListBuilder.Describe(removed, null)]
         )
         {
+            Kept = Prunes ? current.Rules.Except(add).Count - removed.Count : 0,
             PendingHosts = IsDryRun ? [] : await context.WaitForHosts(ConfigurationPart.Rules),
         };
     }

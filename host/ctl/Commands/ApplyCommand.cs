@@ -1,6 +1,7 @@
 using System.Text.Json;
 using IpvlanActors.Ctl.Yaml;
 using IpvlanActors.Domain.Policy;
+using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Ctl.Commands;
 
@@ -64,7 +65,7 @@ internal sealed class ApplyCommand
         // Add the rules before a network is closed, but only once the networks are known to be valid.
         if (await Send(session, file, isDryRun: true) is NodeCallError(var invalid))
             return Report(session, path, [.. invalid.Select(r => Locate(r, file).Error)]);
-        var rules = new PolicyRequest(file.Rules, DryRun: session.Get(_dryRun));
+        var rules = new PolicyRequest(file.Rules, DryRun: session.Get(_dryRun), Project: file.RuleProject);
         return
             await PolicyCommands.Send(session, rollout, rules, session.Json || session.Template is not null, note =>
                 IsResolvedBy(file, note)
@@ -257,7 +258,11 @@ internal sealed class ApplyCommand
             return ExitCode.Success;
         foreach (var warning in reply.Warnings)
             session.WriteNote(warning);
-        if (reply.Kept > 0)
+        if (reply is { Kept: > 0, Project: DesiredNetworks.DefaultProject })
+        {
+            session.WriteNote("--prune removes nothing, because the file names no project. Add a top-level 'name'.");
+        }
+        else if (reply.Kept > 0)
         {
             session.WriteNote(
                 $"--prune keeps {reply.Kept} unlisted {(reply.Kept == 1 ? "network" : "networks")} that apply did not "

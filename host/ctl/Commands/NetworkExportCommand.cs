@@ -94,7 +94,7 @@ internal static class NetworkExportCommand
         [
             .. past.Networks.Where(n => names.Length == 0 || names.Contains(n.Name)),
         ];
-        var rules = names.Length == 0 && !session.Json ? RuleWriter.Write(RuleWriter.Combine(past.Rules)) : "";
+        var rules = names.Length == 0 && !session.Json ? RuleWriter.WriteComplete(RuleWriter.Combine(past.Rules)) : "";
         return session.Print(Format(networks, session.Json) + rules);
     }
 

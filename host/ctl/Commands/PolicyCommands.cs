@@ -53,6 +53,14 @@ internal static class PolicyCommands
                 var notes = changes.Added.SelectMany(r => r.Notes).Distinct();
                 foreach (var note in notes.Where(n => isObsolete?.Invoke(n) != true))
                     session.WriteNote(note);
+                if (changes.Kept > 0)
+                {
+                    session.WriteNote(
+                        $"--prune keeps {changes.Kept} unlisted {(changes.Kept == 1 ? "rule" : "rules")} from outside "
+                            + $"project {request.Project}. Use 'ipvlanctl policy rm' to remove such rules."
+                    );
+                }
+
                 return ExitCode.Success;
             }
         );
@@ -125,7 +133,7 @@ internal static class PolicyCommands
         var file = Flags.One("--file", "FILE", "A YAML file with an 'allow:' section, or - for standard input");
         file.Aliases.Add("-f");
         file.Required = true;
-        var prune = Flags.Switch("--prune", "Remove all rules of the cluster that the file does not list");
+        var prune = Flags.Switch("--prune", "Remove the rules of the file's project that it no longer lists, or all others if it is a complete export");
         var dryRun = Flags.Switch("--dry-run", "Validate the file and show the changes without making them");
         var verb = new Verb(
             "apply",
@@ -149,7 +157,16 @@ internal static class PolicyCommands
                 return ApplyCommand.Report(s, path, errors);
             foreach (var note in document!.Notes)
                 s.WriteNote(note);
-            var code = await Send(s, rollout, new(rules, Prune: s.Get(prune), DryRun: s.Get(dryRun)));
+            var prunes = s.Get(prune) && (document.IsComplete || document.Project is not null);
+            if (s.Get(prune) && !prunes)
+            {
+                s.WriteNote(
+                    "--prune removes nothing, because the file names no project. Add a top-level 'name' of letters and "
+                        + $"digits, or '{ComposeDocument.CompleteKey}: true' if the file lists all rules of the cluster."
+                );
+            }
+
+            var code = await Send(s, rollout, new(rules, Prune: prunes, DryRun: s.Get(dryRun), Project: document.Project));
             if (code == ExitCode.Success && !s.Json && document.Fields.ContainsKey("networks"))
                 await FileProtectionCheck.Run(s, bytes);
             return code;

@@ -17,7 +17,7 @@ internal static class PolicyListCommands
                 "ipvlanctl policy ls --filter to=shop/db --filter port=5432"
             ).WithAlias("list"),
             globals,
-            (session, rows) => session.Json ? session.Print(JsonText.FormatArray(rows)) : WriteTable(session, rows)
+            (session, rows, _) => session.Json ? session.Print(JsonText.FormatArray(rows)) : WriteTable(session, rows)
         );
 
     public static Verb Export(GlobalOptions globals) =>
@@ -29,20 +29,25 @@ internal static class PolicyListCommands
                 "ipvlanctl policy export --filter network=shop"
             ),
             globals,
-            (session, rows) =>
+            (session, rows, isComplete) =>
             {
                 var rules = RuleWriter.Combine(rows.Select(Read));
-                return session.Print(session.Json ? RuleWriter.WriteJson(rules) : RuleWriter.Write(rules));
+                return session.Print(
+                    session.Json ? RuleWriter.WriteJson(rules, isComplete)
+                    : isComplete ? RuleWriter.WriteComplete(rules)
+                    : RuleWriter.Write(rules)
+                );
             },
             mustBeComplete: true
         );
 
     /// <summary>Filters here, so that it works with every version of the daemon.</summary>
+    /// <param name="write">Prints the rows, and is told whether they are unfiltered.</param>
     /// <param name="mustBeComplete">Refuses a replay with gaps, because applying it could remove rules.</param>
     private static Verb WithRules(
         Verb verb,
         GlobalOptions globals,
-        Func<Session, List<JsonElement>, int> write,
+        Func<Session, List<JsonElement>, bool, int> write,
         bool mustBeComplete = false
     )
     {
@@ -85,7 +90,7 @@ internal static class PolicyListCommands
             var rows = list.EnumerateArray().ToList();
             if (session.Get(filter) is [_, ..] criteria && RuleFilter.Create(criteria) is var matches)
                 rows.RemoveAll(row => Parse(Read(row)) is not { } rule || !matches(rule));
-            var exitCode = write(session, rows);
+            var exitCode = write(session, rows, session.Get(filter) is not [_, ..]);
             if (at.IsSet(session))
                 ReplayOption.WriteNotes(session, body);
             return exitCode;

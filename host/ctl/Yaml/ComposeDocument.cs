@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Registry;
+
 namespace IpvlanActors.Ctl.Yaml;
 
 /// <summary>The top level and the rules of a file, as both <c>apply</c> and <c>policy apply</c> read them.</summary>
@@ -5,7 +7,9 @@ namespace IpvlanActors.Ctl.Yaml;
 /// <param name="Rules">The policy rules, or null if the file has no section for them.</param>
 internal sealed record ComposeDocument(int Line, Dictionary<string, YamlEntry> Fields, List<RequestedRule>? Rules)
 {
-    /// <summary>Compose's top-level keys, and the one for rules. Only the first three can affect networks.</summary>
+    public const string CompleteKey = "complete";
+
+    /// <summary>Compose's top-level keys, and those for rules. Only the first three can affect networks.</summary>
     private static readonly string[] Keys =
     [
         "networks",
@@ -18,9 +22,21 @@ internal sealed record ComposeDocument(int Line, Dictionary<string, YamlEntry> F
         "secrets",
         "models",
         RuleReader.Key,
+        CompleteKey,
     ];
 
     public IReadOnlyList<string> Notes { get; init; } = [];
+
+    /// <summary>Whether the file states that it lists all rules of the cluster.</summary>
+    public bool IsComplete { get; private init; }
+
+    /// <summary>The project that owns the rules, or null if the file is complete or has no usable name.</summary>
+    public string? Project =>
+        !IsComplete
+        && new ComposeValues([]).ReadText(Fields.GetValueOrDefault("name")) is { } name and not DesiredNetworks.DefaultProject
+        && DesiredNetworks.CheckProject(name) is null
+            ? name
+            : null;
 
     /// <param name="readsOnlyRules">Whether other keys are harmless, such as those that only hold an anchor.</param>
     /// <returns>The document, which is incomplete if errors were added, or null if the file is not YAML.</returns>
@@ -44,6 +60,7 @@ internal sealed record ComposeDocument(int Line, Dictionary<string, YamlEntry> F
         var fields = values.ReadFields(new(root.Line, "the file", others), Keys);
         return new(root.Line, fields, new RuleReader(errors).Read(entries))
         {
+            IsComplete = values.ReadBoolean(fields.GetValueOrDefault(CompleteKey)) == true,
             Notes =
             [
                 .. from entry in ignored

@@ -13,6 +13,9 @@ internal sealed record NetworkFile(
 
     public IReadOnlyList<RequestedRule> Rules { get; init; } = [];
 
+    /// <inheritdoc cref="ComposeDocument.Project"/>
+    public string? RuleProject { get; init; }
+
     /// <param name="skipsDriverless">Whether to skip the networks that name no driver.</param>
     public static NetworkFile Read(byte[] bytes, bool skipsDriverless = false)
     {
@@ -50,6 +53,7 @@ internal sealed record NetworkFile(
         {
             IsCompose = isCompose,
             Rules = document.Rules ?? [],
+            RuleProject = document.Project,
         };
     }
 }

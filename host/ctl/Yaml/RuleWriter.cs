@@ -37,15 +37,19 @@ internal static class RuleWriter
         return text.ToString();
     }
 
+    /// <summary>Writes all rules of a cluster, so that pruning with the file removes those of any project.</summary>
+    public static string WriteComplete(List<RequestedRule> rules) =>
+        $"{ComposeDocument.CompleteKey}: true  # --prune removes every other rule of the cluster\n{Write(rules)}";
+
     /// <summary>Omits absent fields, so that the text is both a valid file and a valid request.</summary>
-    public static string WriteJson(List<RequestedRule> rules)
+    public static string WriteJson(List<RequestedRule> rules, bool isComplete = false)
     {
         var options = new JsonSerializerOptions(ContractJson.Default.Options)
         {
             DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault,
         };
         return JsonText.Format(
-            JsonSerializer.SerializeToUtf8Bytes(new(rules), new ContractJson(options).PolicyRequest)
+            JsonSerializer.SerializeToUtf8Bytes(new(rules, Complete: isComplete), new ContractJson(options).PolicyRequest)
         );
     }
 

@@ -75,7 +75,7 @@ internal sealed class RegistryEvents : StreamEvents<RegistryEvents, RegistryEven
             },
             new Declaration<PolicyChanged, Schema.PolicyChanged>("PolicyChanged", ToProto)
             {
-                Read = p => new(p.Stamp.ToDomain(), p.Term, p.Revision, [.. p.Added], [.. p.Removed]),
+                Read = p => new(p.Stamp.ToDomain(), p.Term, p.Revision, [.. p.Added], [.. p.Removed]) { Claimed = [.. p.Claimed], Released = [.. p.Released] },
                 Text = DescribePolicyChange,
                 Check = (e, s, _) =>
                     e.Removed.FirstOrDefault(r => !s.Policy.Rules.Contains(r)) is { } rule
@@ -169,7 +169,8 @@ internal sealed class RegistryEvents : StreamEvents<RegistryEvents, RegistryEven
         const int MaxListed = 5;
         var changes = e.Added.Select(rule => $"allowed {rule}").Concat(e.Removed.Select(rule => $"removed {rule}"));
         var unlisted = e.Added.Length + e.Removed.Length - MaxListed;
-        return $"policy revision {e.Revision}: {string.Join(", ", changes.Take(MaxListed).DefaultIfEmpty("no change"))}"
+        var otherwise = e.Claimed.IsEmpty && e.Released.IsEmpty ? "no change" : "a project's list of rules changed";
+        return $"policy revision {e.Revision}: {string.Join(", ", changes.Take(MaxListed).DefaultIfEmpty(otherwise))}"
             + (unlisted > 0 ? $" and {unlisted} more" : "");
     }
 

@@ -19,6 +19,7 @@ internal static partial class SnapshotsMapping
             PolicyTerm = catalogue.Policy.Term,
             PolicyRevision = catalogue.Policy.Revision,
             PolicyRules = { catalogue.Policy.Rules },
+            PolicyClaims = { catalogue.Policy.Claims },
             Tombstones = { catalogue.Tombstones.ToProto() },
             Conflicts = { catalogue.Conflicts.Select(c => c.ToProto()) },
             Credentials =
@@ -75,7 +76,7 @@ internal static partial class SnapshotsMapping
             Cluster = proto.Cluster.ToOptionalGuid(),
             Term = proto.Term,
             RecordsRemovals = proto.RecordsRemovals,
-            Policy = Domain.Policy.RuleSet.Create(proto.PolicyTerm, proto.PolicyRevision, proto.PolicyRules),
+            Policy = Domain.Policy.RuleSet.Create(proto.PolicyTerm, proto.PolicyRevision, proto.PolicyRules, proto.PolicyClaims),
             Tombstones = proto.Tombstones.ToDomain(),
             Conflicts = [.. proto.Conflicts.Select(c => c.ToDomain())],
             Credentials = proto.Credentials.ToImmutableDictionary(c => c.Fingerprint, c => c.ToDomain()),

@@ -62,7 +62,7 @@ public sealed partial class IsolationTests
                 from path in allowed
                 from target in path.RuleTargets
                 select $"{{from: '{path.Source}', to: '{target}', ports: [{path.Port}/tcp, {path.Port}/udp]}}";
-            await File.WriteAllTextAsync(file, $"allow: [{string.Join(",\n  ", rules)}]");
+            await File.WriteAllTextAsync(file, $"name: lab\nallow: [{string.Join(",\n  ", rules)}]");
             await lab.H1.Ctl.RunChecked($"policy apply --prune -f {file}");
         }
     }

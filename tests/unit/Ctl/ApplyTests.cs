@@ -12,6 +12,7 @@ namespace IpvlanActors.Tests.Unit.Ctl;
 /// <summary>Tests <c>apply</c> and <c>network export</c> against a node with a fake kernel.</summary>
 public sealed class ApplyTests : IAsyncLifetime
 {
+    private const string Named = "name: shop\n";
     private const string Web = """
         networks:
           web:
@@ -40,9 +41,9 @@ public sealed class ApplyTests : IAsyncLifetime
     [Fact]
     public async Task Dry_run_prints_the_diff_that_apply_then_carries_out()
     {
-        await Apply(Web + "  old:\n");
+        await Apply(Named + Web + "  old:\n");
         await Node.Join("web", _api.Host.Container("c1"));
-        var next = Web + "        - subnet: 10.2.0.0/24\n    labels: [tier=1]\n  new: {enable_ipv6: true}\n";
+        var next = Named + Web + "        - subnet: 10.2.0.0/24\n    labels: [tier=1]\n  new: {enable_ipv6: true}\n";
         const string Diff = """
             - network old
             ~ network web
@@ -51,7 +52,7 @@ public sealed class ApplyTests : IAsyncLifetime
             + network new
                 + subnet: IPv4 from a default pool
                 + subnet: IPv6 from a default pool
-                + label ipvland.project: default
+                + label ipvland.project: shop
 
             """;
 
@@ -210,31 +211,42 @@ public sealed class ApplyTests : IAsyncLifetime
         await Node.Create("manual", "10.8.0.0/24");
         await Node.Create("listed_once", "10.9.0.0/24");
         await Apply("name: other\nnetworks: {theirs: }");
-        await Apply("networks: {a: , b: , c: , listed_once: {labels: [x]}}");
-        const string Shorter = "networks: {a: , b: {external: true}}";
+        await Apply(Named + "networks: {a: , b: , c: , listed_once: {labels: [x]}}");
+        const string Shorter = Named + "networks: {a: , b: {external: true}}";
 
         await Apply(Shorter);
         Assert.Contains("c", Names);
         Assert.Contains("empty list", (await Apply("networks: {}", "--prune")).Error, StringComparison.Ordinal);
         Assert.Contains("project other", (await Apply("networks: {theirs: }")).Error, StringComparison.Ordinal);
         var copied = "networks: {copy: {labels: [ipvland.project=other]}}";
-        Assert.Contains("names project other", (await Apply(copied, "--prune")).Error, StringComparison.Ordinal);
         Assert.Contains("names project other", (await Apply($"name: b\n{copied}")).Error, StringComparison.Ordinal);
         Assert.Contains("keeps 3 unlisted", (await Apply(Shorter, "--prune")).Error, StringComparison.Ordinal);
         Assert.Equal(["a", "b", "listed_once", "manual", "theirs"], Names);
 
-        await Apply("networks: {a: , b: , manual: {labels: [ipvland.project=default]}}");
+        await Apply(Named + "networks: {a: , b: , manual: {labels: [ipvland.project=shop]}}");
         await Apply(Shorter, "--prune");
         Assert.DoesNotContain("manual", Names);
         Assert.Equal("", (await Run("network recover manual")).Error);
     }
 
     [Fact]
+    public async Task File_without_a_name_prunes_nothing_and_says_so()
+    {
+        await Apply("networks: {bank: , released: {labels: [ipvland.project=default]}}");
+
+        var result = await Apply("networks: {wiki: }", "--prune");
+
+        Assert.Contains("--prune removes nothing", result.Error, StringComparison.Ordinal);
+        Assert.Equal(["bank", "released", "wiki"], Names);
+        Assert.DoesNotContain("ipvland.project", (await Run("network export bank")).Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Pruned_network_frees_its_subnet_and_parent_unless_it_has_endpoints()
     {
-        await Apply(Web);
+        await Apply(Named + Web);
         await Node.Join("web", _api.Host.Container("c1"));
-        var renamed = Web.Replace("web", "shop", StringComparison.Ordinal)
+        var renamed = Named + Web.Replace("web", "shop", StringComparison.Ordinal)
             .Replace("eth0}", "eth0, ipvlan_mode: l3}", StringComparison.Ordinal);
         Assert.Contains("has endpoints (c1 on ", (await Apply(renamed, "--prune")).Error, StringComparison.Ordinal);
 
@@ -287,8 +299,8 @@ public sealed class ApplyTests : IAsyncLifetime
     [Fact]
     public async Task Skipped_network_is_not_pruned()
     {
-        await Apply("networks: {a: , b: }");
-        await Apply("services: {web: }\nnetworks: {a: {driver: ipvlnad}, c: {driver: ipvland}}", "--prune");
+        await Apply(Named + "networks: {a: , b: }");
+        await Apply(Named + "services: {web: }\nnetworks: {a: {driver: ipvlnad}, c: {driver: ipvland}}", "--prune");
         Assert.Equal(["a", "c"], Names);
     }
 
@@ -352,9 +364,9 @@ public sealed class ApplyTests : IAsyncLifetime
     [Fact]
     public async Task Caller_needs_rights_to_every_changed_network_before_any_is_changed()
     {
-        await Apply("networks: {b-old: }");
+        await Apply(Named + "networks: {b-old: }");
         var principal = new Principal("token a") { Role = CallerRole.Client, Networks = ["a-*"] };
-        var allowed = new DesiredNetworks([new() { Name = "a-1" }]);
+        var allowed = new DesiredNetworks([new() { Name = "a-1" }]) { Project = "shop" };
         DesiredNetworks[] refused =
         [
             allowed with
@@ -362,7 +374,7 @@ public sealed class ApplyTests : IAsyncLifetime
                 Prune = true,
             },
             new([.. allowed.Definitions, new() { Name = "b-new" }]),
-            new([.. allowed.Definitions, new() { Name = "b-old", Subnets = ["10.3.0.0/24"] }]),
+            new([.. allowed.Definitions, new() { Name = "b-old", Subnets = ["10.3.0.0/24"] }]) { Project = "shop" },
         ];
 
         foreach (var desired in refused)

@@ -138,6 +138,27 @@ public sealed partial class PolicyNodeTests
     }
 
     [Fact]
+    public async Task Prune_removes_only_the_rules_that_no_other_project_lists()
+    {
+        await Run("policy allow shop shop 22");
+        await Apply("apply", "{name: shop, networks: {shop: }, allow: [{from: shop, to: shop, ports: [1, 2, 3]}]}");
+        await Apply("policy apply", "{name: blog, allow: [{from: shop, to: shop, ports: [2, 4]}]}");
+        await _api.Restart();
+        await Node.WaitUntilConsistent();
+
+        var unnamed = await Apply("policy apply --prune", "allow: []");
+        var shop = await Apply("policy apply --prune", "{name: shop, allow: [{from: shop, to: shop, ports: [1]}]}");
+        var blog = await Apply("policy apply --prune", "{name: blog, allow: []}");
+
+        Assert.Equal("the rules are unchanged\n", unnamed.Out);
+        Assert.Contains("--prune removes nothing", unnamed.Error, StringComparison.Ordinal);
+        Assert.Equal("removed shop shop 3/tcp\n", shop.Out);
+        Assert.Contains("keeps 3 unlisted rules", shop.Error, StringComparison.Ordinal);
+        Assert.Equal("removed shop shop 2/tcp\nremoved shop shop 4/tcp\n", blog.Out);
+        Assert.Equal(["shop shop shop 1/tcp"], (await Node.Catalogue()).Policy.Claims);
+    }
+
+    [Fact]
     public async Task Exported_rules_are_read_back_unchanged_and_can_be_filtered()
     {
         string[] rules =

@@ -105,13 +105,13 @@ public sealed partial class PolicyNodeTests : IAsyncLifetime
         Assert.Matches(@":3: ports is empty.*\n.*:4: invalid rule: to ''", invalid.Error);
         Assert.Equal(
             "would allow any shop/web 443/tcp\nwould remove any any all\n",
-            (await Apply("policy apply --prune --dry-run", Rules)).Out
+            (await Apply("policy apply --prune --dry-run", "complete: true\n" + Rules)).Out
         );
         Assert.Equal(1, (await Apply("apply", Rules + "networks: {shop: {driver_opts: {policy: shut}}}")).Code);
         Assert.Equal(["any any all"], (await Node.Catalogue()).Policy.Rules);
         Assert.Equal(0, (await Apply("apply", Rules + "networks: {shop: {driver_opts: {policy: closed}}}")).Code);
         Assert.Equal(["any any all", "any shop/web 443/tcp"], (await Node.Catalogue()).Policy.Rules);
-        await Apply("policy apply --prune", "allow: []");
+        await Apply("policy apply --prune", "{complete: true, allow: []}");
         Assert.Empty((await Node.Catalogue()).Policy.Rules);
     }
 

@@ -43,6 +43,7 @@ internal static class PolicyApi
         var command = new ChangePolicyCommand(Read(request.Allow), Read(request.Remove))
         {
             Prunes = request.Prune,
+            Project = request.Complete ? null : request.Project,
             IsDryRun = request.DryRun,
         };
         return await node.Send(command).ToJson();

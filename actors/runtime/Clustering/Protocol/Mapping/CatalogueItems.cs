@@ -23,6 +23,7 @@ internal static class CatalogueItems
     private const byte TombstoneTag = (byte)'t';
     private const byte HeaderTag = (byte)'c';
     private const byte RuleTag = (byte)'p';
+    private const byte ClaimTag = (byte)'o';
     private const byte PolicyTag = (byte)'q';
     private const int IdBytes = 16;
 
@@ -127,7 +128,7 @@ internal static class CatalogueItems
                 case CredentialTag:
                     catalogue = catalogue with { Credentials = WithCredential(catalogue.Credentials, change) };
                     break;
-                case RuleTag or PolicyTag:
+                case RuleTag or ClaimTag or PolicyTag:
                     catalogue = catalogue with { Policy = WithPolicyItem(catalogue.Policy, change) };
                     break;
                 case BlockTag when change.Value is { } value:
@@ -236,12 +237,18 @@ internal static class CatalogueItems
     {
         if (from.Equals(to))
             return;
-        var header = PolicyMapping.ToProto(to with { Rules = RuleSet.Empty.Rules });
+        var header = PolicyMapping.ToProto(RuleSet.Create(to.Term, to.Revision, []));
         changes.Add(new(BuildKey(PolicyTag, ByteString.Empty), header?.ToOctets()));
-        foreach (var rule in to.Rules.SymmetricExcept(from.Rules))
+        Add(RuleTag, from.Rules, to.Rules);
+        Add(ClaimTag, from.Claims, to.Claims);
+
+        void Add(byte tag, ImmutableSortedSet<string> before, ImmutableSortedSet<string> after)
         {
-            Octets? value = to.Rules.Contains(rule) ? Octets.CopyFrom([1]) : null;
-            changes.Add(new(BuildKey(RuleTag, ByteString.CopyFromUtf8(rule)), value));
+            foreach (var text in after.SymmetricExcept(before))
+            {
+                Octets? value = after.Contains(text) ? Octets.CopyFrom([1]) : null;
+                changes.Add(new(BuildKey(tag, ByteString.CopyFromUtf8(text)), value));
+            }
         }
     }
 
@@ -250,11 +257,14 @@ internal static class CatalogueItems
         {
             (RuleTag, null) => policy with { Rules = policy.Rules.Remove(ReadHolder(change.Key)) },
             (RuleTag, _) => policy with { Rules = policy.Rules.Add(ReadHolder(change.Key)) },
+            (ClaimTag, null) => policy with { Claims = policy.Claims.Remove(ReadHolder(change.Key)) },
+            (ClaimTag, _) => policy with { Claims = policy.Claims.Add(ReadHolder(change.Key)) },
             (_, var header) => PolicyMapping.ToDomain(
                 header is { } bytes ? Parse(Wire.RuleSet.Parser, bytes) : null
             ) with
             {
                 Rules = policy.Rules,
+                Claims = policy.Claims,
             },
         };
 

@@ -18,14 +18,14 @@ internal static partial class PolicyMapping
     public static RuleSet ToDomain(Wire.RuleSet? p) =>
         p is null
             ? RuleSet.Empty
-            : RuleSet.Create(CheckCounter(p.Term, "term"), CheckCounter(p.Revision, "revision"), p.Rules);
+            : RuleSet.Create(CheckCounter(p.Term, "term"), CheckCounter(p.Revision, "revision"), p.Rules, p.Claims);
 
     public static Wire.ChangePolicyRequest ToProto(ChangePolicyRequest m) => Write(m.Change);
 
     private static partial Wire.ChangePolicyRequest Write(ChangePolicy change);
 
     public static ChangePolicyRequest ToDomain(Wire.ChangePolicyRequest p) =>
-        new(new ChangePolicy(p.Stamp.ToDomain(), [.. p.Add], [.. p.Remove], p.Prunes));
+        new(new ChangePolicy(p.Stamp.ToDomain(), [.. p.Add], [.. p.Remove], p.Prunes) { Claim = [.. p.Claim], Release = [.. p.Release] });
 
     public static Wire.DenialsQuery ToProto(DenialsQuery _) => new() { Detailed = true };
 
