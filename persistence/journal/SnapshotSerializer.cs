@@ -15,7 +15,7 @@ public sealed class SnapshotSerializer(ExtendedActorSystem system) : SerializerW
     /// <summary>The serializer ID. It is stored in every row and must never change.</summary>
     public const int Id = 7203;
 
-    private const string CatalogueManifest = "Catalogue";
+    internal const string CatalogueManifest = "Catalogue";
 
     /// <summary>
     /// Increment this version when <c>HostNetworkState</c> gains a field that existing events affect. Older snapshots

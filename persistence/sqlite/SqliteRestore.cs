@@ -19,9 +19,10 @@ public static class SqliteRestore
     private static readonly string[] DataFileSuffixes = ["", "-wal", "-journal"];
 
     /// <summary>Installs a copy of the backup under a new <see cref="SqliteJournalFile.GetBackupId"/>.</summary>
+    /// <param name="prepare">Receives the path of the copy before it replaces the journal.</param>
     /// <returns>The path at which the previous journal was kept, or null if there was none.</returns>
     /// <exception cref="DatabaseInUseException">A node is running on the journal.</exception>
-    public static string? Replace(string journal, string backup, DateTimeOffset now)
+    public static string? Replace(string journal, string backup, DateTimeOffset now, Action<string>? prepare = null)
     {
         var path = SqliteDatabase.ResolvePath(journal);
         if (path == SqliteDatabase.ResolvePath(backup))
@@ -33,6 +34,7 @@ public static class SqliteRestore
         {
             SqliteJournalFile.Backup(backup, staged);
             var preservedPath = Exists(path) ? PreserveCurrent(path, now) : null;
+            prepare?.Invoke(staged);
             foreach (var suffix in DataFileSuffixes.Skip(1).Append("-shm"))
                 File.Delete(path + suffix);
             File.Move(staged, path, overwrite: true);
@@ -43,6 +45,22 @@ public static class SqliteRestore
         {
             File.Delete(staged);
         }
+    }
+
+    /// <summary>Replaces the snapshot of a stream without events, in a file that no node uses.</summary>
+    public static void SaveSnapshot(string path, string id, int serializer, string manifest, byte[] payload)
+    {
+        using var connection = Connection.Open(path, SqliteOpenMode.ReadWrite, BusyTimeout);
+        using var command = connection.Prepare(
+            Schema.SaveSnapshot,
+            ("$id", SqliteType.Text),
+            ("$nr", SqliteType.Integer),
+            ("$at", SqliteType.Integer),
+            ("$manifest", SqliteType.Text),
+            ("$payload", SqliteType.Blob),
+            ("$serializer", SqliteType.Integer)
+        );
+        command.Bind(id, 0L, DateTime.UtcNow.Ticks, manifest, payload, serializer).ExecuteNonQuery();
     }
 
     /// <summary>Copies the raw files before SQLite opens them, so that a damaged journal is kept unchanged.</summary>

@@ -5,6 +5,7 @@ using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
@@ -96,6 +97,22 @@ public sealed class RevocationListTests : IAsyncLifetime
         Assert.True(await models.RevocationList.Wait(TimeSpan.FromSeconds(90), CancellationToken.None));
         Assert.True(models.IsRevoked("eve", ""));
         await AssertRevocationEnforced(_first);
+    }
+
+    [Fact]
+    public async Task Revocation_survives_a_restore_of_every_host()
+    {
+        var backup = _first.Host.Backup();
+        Assert.IsType<AccessReply>(await _first.Host.Ask(new ChangeAccessCommand("mallory", IsRevoked: true)));
+        await _second.Stop();
+        await _first.Stop();
+
+        JournalRestore.Run(_first.Host.Journal, backup, DateTimeOffset.UtcNow);
+        _second.Host.Restore(_backup);
+        await _first.Start();
+        await _second.Start();
+
+        await Eventually.True(() => _second.Host.ReadModels.IsRevoked("mallory", ""), "h2 has the revocation", 90);
     }
 
     private Task WaitForStoredCatalogue(Func<Catalogue, bool> condition)
