@@ -3,6 +3,7 @@ using System.Text;
 using IpvlanActors.Api;
 using IpvlanActors.Cni.Node;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Cni;
@@ -230,11 +231,11 @@ internal sealed class Plugin
         }
         catch (CniException e)
             when (e.Reason == "port-invalid"
-                && request is { Publish: not null }
+                && request.Publish?.Any(PortRules.NamesAddress) == false
                 && request.Wish?.Like.Options?.ContainsKey("nat") != true
             )
         {
-            // The pod starts without its ports, unless the configuration has asked for them by setting "nat".
+            // The pod starts without its ports, unless they name an address or the configuration sets "nat".
             Warn($"portMappings has no effect: {e.Message}");
             return Join(request with { Publish = null });
         }

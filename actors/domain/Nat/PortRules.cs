@@ -49,11 +49,31 @@ public static class PortRules
     /// <summary>Returns whether a runtime may bind its containers' host ports itself, as Podman and CRI-O do.</summary>
     public static bool MayBindPorts(string runtime) => runtime is not ("" or EndpointNames.Docker);
 
+    /// <summary>Returns whether other machines reach all ports of a network's containers.</summary>
+    public static bool IsExposed(NetworkSpec network) =>
+        network is { HasNat: false, IsIsolated: false } && Policy.PolicyOption.GetValue(network) != Policy.PolicyOption.Closed;
+
+    /// <summary>Returns whether a mapping such as <c>127.0.0.1:8080:80</c> is limited to one host address.</summary>
+    public static bool NamesAddress(string mapping) =>
+        mapping.AsSpan().Count(':') > 1
+        && !mapping.StartsWith("0.0.0.0:", StringComparison.Ordinal)
+        && !mapping.StartsWith("[::]:", StringComparison.Ordinal);
+
     /// <summary>Returns why the network cannot publish the ports, or null if it can.</summary>
     public static Refusal? CheckNetwork(PortList? ports, NetworkSpec? network, string runtime = "")
     {
         if (ports is null || network is null)
             return null;
+        if (IsExposed(network) && ports.All.Where(p => p.HostAddress is { IsUnspecified: false }).ToList() is [var bound, ..])
+        {
+            return new(
+                RefusalCodes.PortInvalid,
+                $"cannot limit port {bound} to that address: network {network.Name} does not use NAT, so other machines "
+                    + "reach every port of the container. Remove the address, or close the network with "
+                    + $"'ipvlanctl network update -o policy=closed {network.Name}'."
+            );
+        }
+
         if (!network.HasNat)
         {
             return new(

@@ -17,6 +17,8 @@ internal sealed record ClusterNetwork(
 
     public bool IsInternal { get; private init; }
 
+    public bool IsClosed { get; private init; }
+
     public bool HasDns { get; private init; }
 
     public bool UsesDhcp { get; private init; }
@@ -47,6 +49,7 @@ internal sealed record ClusterNetwork(
         {
             HasNat = CniConventions.IsNat(network.ReadObject("options")?.ReadString("nat")),
             IsInternal = network.ReadBoolean("internal"),
+            IsClosed = network.ReadObject("options")?.ReadString("policy") == "closed",
             HasDns = BooleanText.Parse(network.ReadObject("options")?.ReadString("dns") ?? "") == true,
             HasOwnMacs = NetworkOptionKeys.HasOwnMacs(name => network.ReadObject("options")?.ReadString(name)),
             UsesDhcp = network.ReadObject("options")?.ReadString("addresses") == "dhcp",

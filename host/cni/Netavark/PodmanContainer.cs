@@ -2,6 +2,7 @@ using System.Text.Json;
 using IpvlanActors.Api;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Nat;
 
 namespace IpvlanActors.Cni.Netavark;
 
@@ -66,6 +67,15 @@ internal sealed class PodmanContainer
 
     public bool OwnsEndpoint(string endpoint) => endpoint.EndsWith("." + _id, StringComparison.Ordinal);
 
+    /// <summary>A network without NAT gets only a port with a host address, which the daemon refuses.</summary>
+    private List<string>? SelectPorts(ClusterNetwork network) =>
+        network switch
+        {
+            { HasNat: true, IsInternal: false } => RequestedPorts.ReadPodman(_ports),
+            { HasNat: false, IsIsolated: false, IsClosed: false } when RequestedPorts.ReadPodman(_ports).Find(PortRules.NamesAddress) is { } port => [port],
+            _ => null,
+        };
+
     /// <param name="getNetwork">Queries the daemon. An ordinary join does not call it.</param>
     public JoinEndpointRequest ToJoinRequest(string netns, Func<ClusterNetwork> getNetwork)
     {
@@ -94,10 +104,7 @@ internal sealed class PodmanContainer
             MustBeNew = true,
             Routes = routes,
             DefaultRoute = defaultRoute,
-            Publish =
-                _ports.Count > 0 && getNetwork() is { HasNat: true, IsInternal: false }
-                    ? RequestedPorts.ReadPodman(_ports)
-                    : null,
+            Publish = _ports.Count > 0 ? SelectPorts(getNetwork()) : null,
             Names = new()
             {
                 Runtime = "podman",

@@ -239,6 +239,19 @@ public sealed partial class PodmanTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Port_on_a_host_address_is_refused_without_NAT()
+    {
+        var network = await CreateNetwork("""{"subnet":"10.1.0.0/16"}""");
+        _cni.Host.Container("c1");
+        var ports = JsonNode.Parse("""[{"host_ip":"127.0.0.1","host_port":81,"container_port":80,"protocol":"tcp"}]""");
+
+        var result = await Run(Container(network, ("port_mappings", ports)), ["setup", "/run/netns/c1"]);
+
+        Assert.Contains("other machines reach every port", $"{result}", StringComparison.Ordinal);
+        Assert.Empty(_cni.Node.View.Endpoints);
+    }
+
+    [Fact]
     public async Task Publishing_a_port_warns_that_it_has_no_effect()
     {
         var network = await CreateNetwork("""{"subnet":"10.1.0.0/16"}""");

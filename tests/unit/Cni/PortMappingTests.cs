@@ -48,11 +48,13 @@ public sealed class PortMappingTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ADD_warns_and_publishes_nothing_if_the_configuration_does_not_mention_NAT()
+    public async Task ADD_refuses_a_host_address_and_warns_of_other_ports_if_the_configuration_omits_NAT()
     {
         var conf = Conf(hasNat: false);
         conf.Remove("nat");
         using var warnings = new MemoryStream();
+        Assert.Equal(7, (await _cni.Add(conf, "c1")).Error().Code);
+        conf["runtimeConfig"]!["portMappings"]!.AsArray().RemoveAt(2);
 
         (await _cni.Run("ADD", conf, "c1", warnings: warnings)).Result();
 

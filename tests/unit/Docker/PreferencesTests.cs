@@ -94,20 +94,37 @@ public sealed class PreferencesTests : DockerPluginTestBase
         }
     }
 
+    [Theory]
+    [InlineData("127.0.0.1", "open", true)]
+    [InlineData("::1", "audit", true)]
+    [InlineData("127.0.0.1", "closed", false)]
+    public async Task Port_on_a_host_address_is_refused_if_the_LAN_would_reach_it(string ip, string policy, bool fails)
+    {
+        var ports = $$"""
+            {"com.docker.network.portmap":[{"Proto":6,"Port":80,"HostIP":"{{ip}}","HostPort":81,"HostPortEnd":81}]}
+            """;
+        await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"), ("policy", policy));
+
+        var error = await CallForError("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24", options: ports));
+
+        Assert.Equal(fails, error.Contains("other machines reach every port", StringComparison.Ordinal));
+        Assert.Equal(fails, Node.View.Endpoints.Count == 0);
+    }
+
     [Fact]
     public async Task Publishing_ports_adds_a_note_with_the_container_address()
     {
         const string Ports = """
             {"com.docker.network.portmap":[
               {"Proto":6,"IP":"","Port":80,"HostIP":"","HostPort":8080,"HostPortEnd":8080},
-              {"Proto":17,"IP":"","Port":53,"HostIP":"127.0.0.1","HostPort":0,"HostPortEnd":0}]}
+              {"Proto":17,"IP":"","Port":53,"HostIP":"0.0.0.0","HostPort":0,"HostPortEnd":0}]}
             """;
         await CreateNetwork('a', "10.1.0.0/24");
         await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24", options: Ports));
         await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'c', "10.1.0.3/24"));
         var notes = Node.View.Endpoints.Values.Select(PublishedPorts.GetNotice).OfType<string>();
         Assert.StartsWith(
-            "-p 8080:80/tcp 127.0.0.1:53/udp has no effect",
+            "-p 8080:80/tcp 0.0.0.0:53/udp has no effect",
             Assert.Single(notes),
             StringComparison.Ordinal
         );

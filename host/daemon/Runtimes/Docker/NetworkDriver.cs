@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Macvlan;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Runtimes;
 using Route = IpvlanActors.Domain.Kernel.Route;
@@ -335,8 +336,11 @@ internal sealed class NetworkDriver(
             Identity = identity,
             HostName = hostName,
             Ports = hasNat ? "" : DockerJson.PublishedPorts(call.Options),
-            // Docker sends the ports to each of the container's networks.
-            Publish = hasNat && !state.Spec.Internal ? DockerJson.PortsToPublish(call.Options) : [],
+            // Docker sends the ports to each of the container's networks. One without NAT refuses a host address.
+            Publish =
+                hasNat && !state.Spec.Internal ? DockerJson.PortsToPublish(call.Options)
+                : PortRules.IsExposed(state.Spec) ? [.. DockerJson.PortsToPublish(call.Options).Where(PortRules.NamesAddress).Take(1)]
+                : [],
         };
         var reply = await commands.Send(command);
         if (
