@@ -27,11 +27,11 @@ public sealed record DiscoveredContainer(
     public const string ProjectLabel = "com.docker.compose.project";
     public const string ServiceLabel = "com.docker.compose.service";
 
+    /// <summary>Lists the keys of further labels whose values a proxy needs, separated by commas.</summary>
+    private const string SharingLabel = "ipvland.discovery";
+
     private const byte KeySuffix = (byte)'d';
     private const int FixedFields = 4;
-
-    /// <summary>Images can have labels of many kilobytes, which no constraint compares.</summary>
-    private const int MaxOtherValueLength = 256;
 
     private static readonly string[] Prefixes = ["traefik.", "prometheus.", "caddy.", "caddy_"];
 
@@ -41,17 +41,18 @@ public sealed record DiscoveredContainer(
         [Id, Name, Health, string.Join(' ', Ports), .. Labels.SelectMany(l => new[] { l.Key, l.Value })];
 
     /// <summary>
-    /// Selects the labels to replicate, or returns null if the container has none for these tools. A proxy's
-    /// constraints can exclude a container by any label, so all others are included, but long values are cut off.
+    /// Selects the labels to replicate, or returns null if the container has none for these tools. Other labels may be
+    /// secrets, so they lose their values unless the container lists them.
     /// </summary>
-    public static ImmutableSortedDictionary<string, string>? SelectLabels(IReadOnlyDictionary<string, string> all) =>
-        all.Keys.Any(IsShared)
-            ? all.ToImmutableSortedDictionary(
-                l => l.Key,
-                l => IsShared(l.Key) ? l.Value : string.Concat(l.Value.EnumerateRunes().Take(MaxOtherValueLength)),
-                StringComparer.Ordinal
-            )
+    public static ImmutableSortedDictionary<string, string>? SelectLabels(IReadOnlyDictionary<string, string> all)
+    {
+        var listed = all.GetValueOrDefault(SharingLabel, "").Split(',', StringSplitOptions.TrimEntries);
+        return all.Keys.Any(IsShared)
+            ? all.ToImmutableSortedDictionary(l => l.Key, l => IsNeeded(l.Key) ? l.Value : "", StringComparer.Ordinal)
             : null;
+
+        bool IsNeeded(string key) => IsShared(key) || key is ProjectLabel or ServiceLabel || listed.Contains(key);
+    }
 
     /// <summary>Returns the key of an endpoint's item in its host's endpoint feed.</summary>
     public static Octets GetKey(EndpointId endpoint) =>

@@ -1,9 +1,6 @@
 namespace IpvlanActors.Domain.Endpoints;
 
-/// <summary>
-/// The syntax and limits of a container's names, which every host stores. The CNI plugin compiles this file too, so it
-/// depends on no other.
-/// </summary>
+/// <summary>The syntax and limits of a container's names, which every host stores.</summary>
 public static class NameSyntax
 {
     /// <summary>The limit of DNS and of Kubernetes pod names.</summary>
@@ -19,35 +16,6 @@ public static class NameSyntax
     /// <summary>The number of digits of a container's ID that Docker and Podman use as its host name.</summary>
     private const int DefaultHostNameLength = 12;
 
-    private static readonly string[] IgnoredLabels = ["com.docker.", "org.opencontainers.", "org.label-schema."];
-
-    /// <summary>The prefixes of programs that read their configuration, including secrets, from labels.</summary>
-    private static readonly string[] ConfigurationLabels = ["traefik.", "prometheus.", "caddy", "homepage."];
-
-    /// <summary>Endings that mark any label as a secret. Vaguer words could be in a label that a rule names.</summary>
-    private static readonly string[] SecretEndings = ["password", "passwd", "apikey", "api_key", "api-key"];
-
-    private static readonly string[] SecretWords =
-    [
-        ".middlewares.",
-        "header",
-        "auth",
-        "bearer",
-        "credential",
-        "key",
-        "pass",
-        "secret",
-        "token",
-    ];
-
-    /// <summary>Returns whether a label's key suggests that its value is a secret.</summary>
-    private static bool MayBeSecret(string key) =>
-        Array.Exists(SecretEndings, ending => key.EndsWith(ending, StringComparison.OrdinalIgnoreCase))
-        || (
-            Array.Exists(ConfigurationLabels, prefix => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
-            && Array.Exists(SecretWords, word => key.Contains(word, StringComparison.OrdinalIgnoreCase))
-        );
-
     public static bool IsValid(string name) =>
         name.Length is > 0 and <= MaxLength
         && char.IsAsciiLetterOrDigit(name[0])
@@ -61,18 +29,6 @@ public static class NameSyntax
         && text.Split('=') is [var key, var value]
         && key.Split('/').All(IsValid)
         && (value.Length == 0 || IsValid(value));
-
-    /// <summary>Selects the labels that a rule could name, except those that describe an image or a runtime.</summary>
-    public static IReadOnlyList<string> SelectLabels(IEnumerable<KeyValuePair<string, string>> reported) =>
-        [
-            .. reported
-                .Where(l => !Array.Exists(IgnoredLabels, p => l.Key.StartsWith(p, StringComparison.Ordinal)))
-                .Where(l => !MayBeSecret(l.Key))
-                .Select(l => $"{l.Key}={l.Value}")
-                .Where(IsLabel)
-                .Order(StringComparer.Ordinal)
-                .Take(MaxLabels),
-        ];
 
     /// <summary>Returns the name if it is valid, and otherwise an empty string.</summary>
     public static string KeepIfValid(string? name) => name is not null && IsValid(name) ? name : "";

@@ -1,10 +1,12 @@
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Nat;
 
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>Explains why a rule has no effect at present, or allows more than is probably intended.</summary>
 /// <remarks><c>ipvlanctl apply</c> recognises "network NAME does not exist" and "network NAME is open".</remarks>
-public sealed class RuleNotes(PolicyCompiler compiler)
+/// <param name="areNew">Whether the hosts may not have recorded the labels that the rules name yet.</param>
+public sealed class RuleNotes(PolicyCompiler compiler, bool areNew = false)
 {
     private const int MaxNamed = 3;
 
@@ -70,6 +72,7 @@ public sealed class RuleNotes(PolicyCompiler compiler)
 
         return named
             .Where(s => s.Member is not null && !Identities.Contains(s.Text))
+            .Where(s => !areNew || !NameSyntax.IsLabel(s.Member!))
             .Select(s => $"no container matches {s} at present");
     }
 

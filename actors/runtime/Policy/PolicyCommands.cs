@@ -60,7 +60,7 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
         if (!IsDryRun && await Apply(change, context) is { } refused)
             return refused;
         var removed = (change.Prunes ? current.Rules : change.Remove.AsEnumerable()).Except(add).ToList();
-        var notes = new RuleNotes(new(models.Policy.GetInput()));
+        var notes = new RuleNotes(new(models.Policy.GetInput()), areNew: true);
         return new RuleChanges(
             [.. RuleListBuilder.Describe(add.Where(r => !current.Rules.Contains(r)), notes)],
             [.. RuleListBuilder.Describe(removed, null)]

@@ -114,6 +114,9 @@ internal class DockerApi(string socket, TimeSpan? timeout = null) : IDisposable
         }
     }
 
+    /// <summary>Returns the image, or null if it has been deleted.</summary>
+    public Task<DockerImage?> InspectImage(string id) => Find($"/images/{id}/json", EngineJson.Default.DockerImage);
+
     public Task StartContainer(string id) =>
         Change($"start container {id}", HttpMethod.Post, $"/containers/{Uri.EscapeDataString(id)}/start");
 

@@ -116,7 +116,13 @@ internal sealed record DockerContainer(
     DockerContainerConfig? Config,
     DockerHostConfig HostConfig,
     DockerNetworkSettings NetworkSettings
-);
+)
+{
+    /// <summary>The image's ID.</summary>
+    public string? Image { get; init; }
+}
+
+internal sealed record DockerImage(DockerContainerConfig? Config);
 
 internal sealed record DockerContainerState(string Status, bool Running, string? Error)
 {
@@ -215,6 +221,7 @@ internal sealed record DockerError([property: JsonPropertyName("message")] strin
 [JsonSerializable(typeof(List<DockerNetwork>))]
 [JsonSerializable(typeof(List<DockerContainerSummary>))]
 [JsonSerializable(typeof(DockerContainer))]
+[JsonSerializable(typeof(DockerImage))]
 [JsonSerializable(typeof(DockerConnection))]
 [JsonSerializable(typeof(DockerInfo))]
 [JsonSerializable(typeof(DockerError))]

@@ -51,7 +51,7 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Container_is_listed_with_all_its_labels_and_only_foreign_values_are_cut_off()
+    public async Task Container_is_listed_with_the_values_of_only_proxy_labels_and_listed_keys()
     {
         (string Key, string Value)[] shared =
         [
@@ -65,20 +65,20 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
             .. Enumerable.Range(0, 100).Select(n => ($"traefik.http.middlewares.m{n}.basicauth.users", "u:$apr1$x")),
         ];
         await Run("plain", "web", (DiscoveredContainer.ProjectLabel, "shop"), ("caddyshack", "1980"));
-        await Run("app", "web", [.. shared, ("build.metadata", new('x', 20_000))]);
+        await Run("app", "web", [.. shared, ("backup.token", "k3VQz8"), ("ipvland.discovery", "scope, auth.tier")]);
 
         await WaitForNames("app");
         var container = await _client.Get("/containers/app/json");
         var labels = container["Config"]!["Labels"]!.AsObject().Where(label => label.Key != "ipvland.host");
         Assert.Equal(
-            Texts([.. shared, ("build.metadata", new('x', 256))]),
+            Texts([.. shared, ("backup.token", ""), ("ipvland.discovery", "")]),
             Texts([.. labels.Select(label => (label.Key, $"{label.Value}"))])
         );
         Assert.Equal("80/tcp", Assert.Single(container["NetworkSettings"]!["Ports"]!.AsObject()).Key);
     }
 
     [Fact]
-    public async Task Router_name_of_two_services_is_reported_and_a_token_is_no_policy_label()
+    public async Task Router_name_of_two_services_is_reported()
     {
         await Run("wiki", "web", ("traefik.http.routers.web.rule", "Host(`wiki`)"));
         await Run("blog", "web", ("traefik.http.routers.web.rule", "Host(`blog`)"));
@@ -87,19 +87,7 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
             () => _node.Context.ReadModels.Reported.All.Any(c => c.Code == HealthCodes.DiscoveryConflict),
             "the conflict is reported"
         );
-        var labels = Texts(Enable, ("traefik.http.middlewares.a.headers.customrequestheaders.X-Id", "k3VQz8"));
-        Assert.Equal(["traefik.enable=true"], NameSyntax.SelectLabels(labels));
     }
-
-    [Theory]
-    [InlineData("db.password", false)]
-    [InlineData("SONARR_API_KEY", false)]
-    [InlineData("homepage.widget.key", false)]
-    [InlineData("homepage.group", true)]
-    [InlineData("auth", true)]
-    [InlineData("shard.key", true)]
-    public void Label_is_a_policy_label_unless_its_key_names_a_secret(string key, bool isKept) =>
-        Assert.Equal(isKept, NameSyntax.SelectLabels([new(key, "k3VQz8")]).Contains($"{key}=k3VQz8"));
 
     [Fact]
     public async Task Container_above_the_size_limit_is_omitted_with_a_warning_until_it_is_removed()

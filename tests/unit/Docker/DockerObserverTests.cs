@@ -2,6 +2,8 @@ using IpvlanActors.Api.Docker;
 using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Policy;
+using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Runtime.Runtimes;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
@@ -39,11 +41,11 @@ public sealed class DockerObserverTests : DockerPluginTestBase
     }
 
     [Fact]
-    public async Task Container_that_an_earlier_version_named_gets_its_labels()
+    public async Task Label_is_recorded_only_while_a_rule_names_it_and_never_from_the_image()
     {
         var pool = await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"));
         await StartContainer(pool, 'a', 'b', "10.1.0.2/24");
-        var names = new EndpointNames { Runtime = EndpointNames.Docker, Container = "db" };
+        var names = new EndpointNames { Runtime = EndpointNames.Docker, Container = "db", Labels = ["token=t"] };
         await Node.Ask(new NameEndpointCommand(Assert.Single(Node.View.Endpoints).Key, names));
         await using var dockerd = await FakeNode.Start();
         dockerd.On("GET /networks", "[]");
@@ -54,14 +56,23 @@ public sealed class DockerObserverTests : DockerPluginTestBase
         dockerd.On(
             "GET /containers/c/json",
             $$"""
-            {"Id":"c","Name":"/db","Config":{"Labels":{"tier":"x"} },
+            {"Id":"c","Name":"/db","Image":"i","Config":{"Labels":{"tier":"x","token":"t","role":"admin"} },
              "NetworkSettings":{"Networks":{"dn":{"EndpointID":"{{Id('b')}}"} } } }
             """
         );
+        dockerd.On("GET /images/i/json", """{"Config":{"Labels":{"tier":"y","role":"admin"} } }""");
+        RuleRequest rule = new("dn/tier=x", "dn/role=admin", []);
 
         await using var jobs = Watch(dockerd, "");
 
-        await Eventually.True(() => Node.View.Endpoints.Values.Any(e => e.Names.Labels.Contains("tier=x")), "labelled");
+        await WaitForLabels();
+        await Node.Ask(new ChangePolicyCommand([rule], []));
+        await WaitForLabels("tier=x");
+        await Node.Ask(new ChangePolicyCommand([], [rule]));
+        await WaitForLabels();
+
+        Task WaitForLabels(params string[] labels) =>
+            Eventually.True(() => Node.View.Endpoints.Values.Single().Names.Labels.SequenceEqual(labels), "labelled");
     }
 
     [Fact]

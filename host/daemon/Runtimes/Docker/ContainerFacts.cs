@@ -5,7 +5,7 @@ using IpvlanActors.Runtime.Discovery;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;
 
-/// <summary>Reads what service addresses and discovery need from a container's inspection.</summary>
+/// <summary>Reads what rules, service addresses and discovery need from a container's inspection.</summary>
 internal static class ContainerFacts
 {
     public const int KillSignal = 9;
@@ -33,6 +33,29 @@ internal static class ContainerFacts
         return int.TryParse(text, CultureInfo.InvariantCulture, out var number)
             ? number
             : Signals.GetValueOrDefault(text is ['S', 'I', 'G', .. var name] ? name : text, TerminateSignal);
+    }
+
+    /// <summary>Returns those of the needed labels that a container has, and has not inherited from its image.</summary>
+    /// <param name="recorded">The labels that have been checked before, possibly while a deleted image existed.</param>
+    public static async Task<ValueList<string>> SelectLabels(
+        DockerApi api,
+        DockerContainer container,
+        IReadOnlySet<string> needed,
+        ValueList<string> recorded
+    )
+    {
+        var labels = Format(container.Config).Where(needed.Contains).Order(StringComparer.Ordinal).ToList();
+        if (container.Image is { } id && labels.Except(recorded).Any())
+        {
+            labels = await api.InspectImage(id) is { } image
+                ? [.. labels.Except(Format(image.Config))]
+                : [.. labels.Intersect(recorded)];
+        }
+
+        return [.. labels.Take(NameSyntax.MaxLabels)];
+
+        static IEnumerable<string> Format(DockerContainerConfig? config) =>
+            (config?.Labels ?? []).Select(label => $"{label.Key}={label.Value}");
     }
 
     /// <summary>Returns the container for discovery, or null if it has no label for a proxy or scraper.</summary>

@@ -75,7 +75,8 @@ internal sealed partial class DockerDecider(DockerFacts facts, DockerSnapshot do
             // Only the network that is the container's gateway publishes its ports.
             var publishes = endpoint.HasDefault && View.Networks[endpoint.Network].Spec!.HasNat;
             var (ports, areAll) = publishes ? GetFixedPorts(container.HostConfig) : ([], true);
-            yield return new(endpoint, DockerInspector.GetNames(container, network.Name, settings), ports, areAll);
+            var names = DockerInspector.GetNames(container, network.Name, settings);
+            yield return new(endpoint, names with { Labels = endpoint.Names.Labels }, ports, areAll);
         }
     }
 

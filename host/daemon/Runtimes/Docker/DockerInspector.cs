@@ -116,11 +116,17 @@ internal sealed class DockerInspector(
 
         foreach (var (network, settings, endpoint) in networks)
         {
-            if (endpoint is not null && GetNames(container!, network, settings) is var names && names != endpoint.Names)
+            if (endpoint is null)
+                continue;
+            var needed = NeededLabels.Of(models.Catalogue.Current);
+            var labels = await ContainerFacts.SelectLabels(api, container!, needed, endpoint.Names.Labels);
+            var names = GetNames(container!, network, settings) with { Labels = labels };
+            if (names != endpoint.Names)
                 await commands.Send(new NameEndpointCommand(endpoint.Endpoint, names));
         }
     }
 
+    /// <summary>Returns the names without the labels.</summary>
     internal static EndpointNames GetNames(DockerContainer container, string network, DockerEndpoint settings)
     {
         var (name, id) = (container.Name.TrimStart('/'), string.Concat(container.Id.Take(EndpointNames.ShortIdLength)));
@@ -141,7 +147,6 @@ internal sealed class DockerInspector(
             [
                 .. NameSyntax.SelectAliases([.. settings.Aliases ?? [], container.Config?.Hostname ?? ""], name, id),
             ],
-            Labels = [.. NameSyntax.SelectLabels(labels)],
             HostName = NameSyntax.SelectHostName(container.Config?.Hostname, name, id),
             Service = isService == true ? NameSyntax.KeepIfValid(service) : "",
             Project = isInProject ? NameSyntax.KeepIfValid(labels.GetValueOrDefault("com.docker.compose.project")) : "",

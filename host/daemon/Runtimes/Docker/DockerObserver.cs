@@ -87,8 +87,7 @@ internal sealed class DockerObserver(
         _ = Attempt(() => FollowBindings(subscription.Token), subscription.Token);
         _ = Retry(() => files.Locate(api), subscription.Token);
         _ = Retry(FindSidecars, subscription.Token);
-        foreach (var binding in models.View.Current.Networks.Values.Select(n => n.Binding?.Key).OfType<string>())
-            _ = Retry(() => inspector.InspectEndpointsOf(binding), subscription.Token);
+        _ = Attempt(() => FollowLabels(subscription.Token), subscription.Token);
         foreach (var container in inspector.Known)
             Inspect(container, subscription.Token);
         try
@@ -121,6 +120,24 @@ internal sealed class DockerObserver(
             PublishNetworkNames();
             await change.WaitAsync(subscription);
             await Task.Delay(BindingsPause, subscription);
+        }
+    }
+
+    /// <summary>Inspects all containers now, and again whenever they may lack a label that is needed.</summary>
+    private async Task FollowLabels(CancellationToken subscription)
+    {
+        IReadOnlySet<string>? inspected = null;
+        var adoption = models.Adopted.NextChange;
+        while (true)
+        {
+            var change = models.Catalogue.NextChange;
+            var needed = NeededLabels.Of(models.Catalogue.Current);
+            var isDue = inspected?.SetEquals(needed) != true || (adoption.IsCompleted && needed.Count > 0);
+            (inspected, adoption) = (needed, adoption.IsCompleted ? models.Adopted.NextChange : adoption);
+            var bindings = models.View.Current.Networks.Values.Select(n => n.Binding?.Key).OfType<string>();
+            if (isDue)
+                await Task.WhenAll(bindings.Select(id => Retry(() => inspector.InspectEndpointsOf(id), subscription)));
+            await Task.WhenAny(change, adoption).WaitAsync(subscription);
         }
     }
 

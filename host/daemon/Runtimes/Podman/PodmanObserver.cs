@@ -133,10 +133,11 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
     /// Adds the Compose project and service, and the labels that select members of a service address. Other labels are
     /// left out, because rules would start to match them some time after each start.
     /// </summary>
-    private static EndpointNames Complete(EndpointState endpoint, DockerContainer container, HostView view)
+    private static async Task<EndpointNames> Complete(DockerApi api, EndpointState endpoint, DockerContainer container, HostView view)
     {
         var found = DockerInspector.GetNames(container, "", new());
-        var selected = found.Labels.Intersect(GetServices(view, endpoint.Network).Select(s => s.Member));
+        var needed = GetServices(view, endpoint.Network).Select(s => s.Member).ToHashSet();
+        var selected = await ContainerFacts.SelectLabels(api, container, needed, endpoint.Names.Labels);
         var names = endpoint.Names with { Labels = [.. endpoint.Names.Labels.Union(selected)] };
         return names.Project.Length == 0 && found.Project.Length > 0
             ? names with
@@ -171,7 +172,7 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
 
         var discovered = ContainerFacts.Discover(container);
         Models.Discovery.Set(id, discovered, Models.View.Current);
-        var (names, result) = (Complete(endpoint, container, view), DockerInspector.GetHealth(container));
+        var (names, result) = (await Complete(api, endpoint, container, view), DockerInspector.GetHealth(container));
         // A listed container or a member is polled even without a health check, so that a pause is noticed.
         var isListed = discovered is not null && HasDiscovery(view, endpoint.Network);
         var services = GetServices(view, endpoint.Network);
@@ -211,9 +212,8 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
                     && container.NetworkSettings.Networks?.GetValueOrDefault(network) is { } inspected
                 )
                 {
-                    // Without labels, which the container's next start would not have either.
                     var names = DockerInspector.GetNames(container, network, inspected);
-                    return names with { Runtime = EndpointNames.Podman, Labels = [] };
+                    return names with { Runtime = EndpointNames.Podman };
                 }
             }
         }
