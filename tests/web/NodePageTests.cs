@@ -223,7 +223,10 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         using var conditionalRequest = new HttpRequestMessage(HttpMethod.Get, "/");
         conditionalRequest.Headers.IfNoneMatch.Add(first.Headers.ETag!);
         Assert.Equal(HttpStatusCode.NotModified, (await http.SendAsync(conditionalRequest)).StatusCode);
-        Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync($"/page/nothing.js?key={_listener.Key}")).StatusCode);
+        Assert.Equal(
+            HttpStatusCode.NotFound,
+            (await http.GetAsync($"/page/nothing.js?key={_listener.Key}")).StatusCode
+        );
     }
 
     /// <summary>

@@ -19,7 +19,9 @@ public static class NeededLabels
             .. catalogue
                 .Policy.Parse()
                 .SelectMany(rule => new[] { rule.From.Member, rule.To.Member })
-                .Concat(catalogue.Networks.Values.SelectMany(n => ServiceAddressOption.GetAll(n.Spec), (_, s) => s.Member))
+                .Concat(
+                    catalogue.Networks.Values.SelectMany(n => ServiceAddressOption.GetAll(n.Spec), (_, s) => s.Member)
+                )
                 .OfType<string>()
                 .Where(NameSyntax.IsLabel),
         ];

@@ -51,7 +51,8 @@ public static class PortRules
 
     /// <summary>Returns whether other machines reach all ports of a network's containers.</summary>
     public static bool IsExposed(NetworkSpec network) =>
-        network is { HasNat: false, IsIsolated: false } && Policy.PolicyOption.GetValue(network) != Policy.PolicyOption.Closed;
+        network is { HasNat: false, IsIsolated: false }
+        && Policy.PolicyOption.GetValue(network) != Policy.PolicyOption.Closed;
 
     /// <summary>Returns whether a mapping such as <c>127.0.0.1:8080:80</c> is limited to one host address.</summary>
     public static bool NamesAddress(string mapping) =>
@@ -64,7 +65,10 @@ public static class PortRules
     {
         if (ports is null || network is null)
             return null;
-        if (IsExposed(network) && ports.All.Where(p => p.HostAddress is { IsUnspecified: false }).ToList() is [var bound, ..])
+        if (
+            IsExposed(network)
+            && ports.All.Where(p => p.HostAddress is { IsUnspecified: false }).ToList() is [var bound, ..]
+        )
         {
             return new(
                 RefusalCodes.PortInvalid,

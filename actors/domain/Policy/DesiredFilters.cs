@@ -82,7 +82,9 @@ public sealed class DesiredFilters(PolicyCompiler compiler)
     private IEnumerable<NetworkSpec> GetDirectNetworks(NetworkSpec spec) =>
         spec.HasNat ? (spec.LinkType.IsPrivate ? [] : [spec])
         : PassesHost(spec) && PolicyNetworks.GetVerdict(spec) == FilterVerdict.Deny
-            ? compiler.Input.Networks.All.Values.Where(n => n is { Mode: IpvlanMode.L3S, HasNat: false } && n.Name != spec.Name)
+            ? compiler.Input.Networks.All.Values.Where(n =>
+                n is { Mode: IpvlanMode.L3S, HasNat: false } && n.Name != spec.Name
+            )
         : [];
 
     private EndpointFilter? ForMasqueraded(DirectoryEntry endpoint) =>

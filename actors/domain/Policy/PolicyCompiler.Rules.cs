@@ -12,7 +12,7 @@ public sealed partial class PolicyCompiler
             from client in GetOwnAddresses(source)
             from server in GetOwnAddresses(target)
             where client.Family == server.Family
-            select FindRule(new(client, source), new(server, target), null)
+            select FindRule(new FlowEnd(client, source), new FlowEnd(server, target), null)
         ).Any(rule => rule is not null);
 
     /// <summary>Returns a rule that opens the target, or null unless some rule opens each end.</summary>

@@ -23,7 +23,9 @@ public static class PolicyRules
             );
         }
 
-        return Outcome.Accept<RegistryEvent>(Describe(command.Stamp, current, Revise(state, next) with { Claims = claims }));
+        return Outcome.Accept<RegistryEvent>(
+            Describe(command.Stamp, current, Revise(state, next) with { Claims = claims })
+        );
     }
 
     /// <summary>Returns the revision that follows the registry's current one.</summary>

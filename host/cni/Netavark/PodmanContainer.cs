@@ -72,7 +72,8 @@ internal sealed class PodmanContainer
         network switch
         {
             { HasNat: true, IsInternal: false } => RequestedPorts.ReadPodman(_ports),
-            { HasNat: false, IsIsolated: false, IsClosed: false } when RequestedPorts.ReadPodman(_ports).Find(PortRules.NamesAddress) is { } port => [port],
+            { HasNat: false, IsIsolated: false, IsClosed: false }
+                when RequestedPorts.ReadPodman(_ports).Find(PortRules.NamesAddress) is { } port => [port],
             _ => null,
         };
 

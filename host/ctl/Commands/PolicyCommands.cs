@@ -133,7 +133,10 @@ internal static class PolicyCommands
         var file = Flags.One("--file", "FILE", "A YAML file with an 'allow:' section, or - for standard input");
         file.Aliases.Add("-f");
         file.Required = true;
-        var prune = Flags.Switch("--prune", "Remove the rules of the file's project that it no longer lists, or all others if it is a complete export");
+        var prune = Flags.Switch(
+            "--prune",
+            "Remove the rules of the file's project that it no longer lists, or all others if it is a complete export"
+        );
         var dryRun = Flags.Switch("--dry-run", "Validate the file and show the changes without making them");
         var verb = new Verb(
             "apply",
@@ -166,7 +169,11 @@ internal static class PolicyCommands
                 );
             }
 
-            var code = await Send(s, rollout, new(rules, Prune: prunes, DryRun: s.Get(dryRun), Project: document.Project));
+            var code = await Send(
+                s,
+                rollout,
+                new(rules, Prune: prunes, DryRun: s.Get(dryRun), Project: document.Project)
+            );
             if (code == ExitCode.Success && !s.Json && document.Fields.ContainsKey("networks"))
                 await FileProtectionCheck.Run(s, bytes);
             return code;

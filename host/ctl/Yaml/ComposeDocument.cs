@@ -33,7 +33,9 @@ internal sealed record ComposeDocument(int Line, Dictionary<string, YamlEntry> F
     /// <summary>The project that owns the rules, or null if the file is complete or has no usable name.</summary>
     public string? Project =>
         !IsComplete
-        && new ComposeValues([]).ReadText(Fields.GetValueOrDefault("name")) is { } name and not DesiredNetworks.DefaultProject
+        && new ComposeValues([]).ReadText(Fields.GetValueOrDefault("name"))
+            is { } name
+                and not DesiredNetworks.DefaultProject
         && DesiredNetworks.CheckProject(name) is null
             ? name
             : null;

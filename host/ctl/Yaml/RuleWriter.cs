@@ -49,7 +49,10 @@ internal static class RuleWriter
             DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault,
         };
         return JsonText.Format(
-            JsonSerializer.SerializeToUtf8Bytes(new(rules, Complete: isComplete), new ContractJson(options).PolicyRequest)
+            JsonSerializer.SerializeToUtf8Bytes(
+                new(rules, Complete: isComplete),
+                new ContractJson(options).PolicyRequest
+            )
         );
     }
 

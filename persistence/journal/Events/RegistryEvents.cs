@@ -75,7 +75,12 @@ internal sealed class RegistryEvents : StreamEvents<RegistryEvents, RegistryEven
             },
             new Declaration<PolicyChanged, Schema.PolicyChanged>("PolicyChanged", ToProto)
             {
-                Read = p => new(p.Stamp.ToDomain(), p.Term, p.Revision, [.. p.Added], [.. p.Removed]) { Claimed = [.. p.Claimed], Released = [.. p.Released] },
+                Read = p =>
+                    new(p.Stamp.ToDomain(), p.Term, p.Revision, [.. p.Added], [.. p.Removed])
+                    {
+                        Claimed = [.. p.Claimed],
+                        Released = [.. p.Released],
+                    },
                 Text = DescribePolicyChange,
                 Check = (e, s, _) =>
                     e.Removed.FirstOrDefault(r => !s.Policy.Rules.Contains(r)) is { } rule

@@ -14,7 +14,10 @@ public static class EventParts
         {
             RegistryBaseline e => Restate(e.Stamp, e.State),
             OwnershipBaseline { State.Exists: true } e when entry.Network is { } id => Restate(e.Stamp, id, e.State),
-            PolicyChanged e when Count(e) > MaxRules && (e with { Claimed = [], Released = [] }) is var rules => Split(rules).DefaultIfEmpty(rules),
+            PolicyChanged e when Count(e) > MaxRules && (e with { Claimed = [], Released = [] }) is var rules => Split(
+                    rules
+                )
+                .DefaultIfEmpty(rules),
             _ => [],
         };
 
@@ -34,7 +37,8 @@ public static class EventParts
             .. state.Owners.Select(block => new BlockClaimed(stamp, block.Key, block.Value.Host, block.Value.Epoch)),
         ];
 
-    private static int Count(PolicyChanged e) => e.Added.Length + e.Removed.Length + e.Claimed.Length + e.Released.Length;
+    private static int Count(PolicyChanged e) =>
+        e.Added.Length + e.Removed.Length + e.Claimed.Length + e.Released.Length;
 
     private static IEnumerable<PolicyChanged> Split(PolicyChanged change) =>
         [

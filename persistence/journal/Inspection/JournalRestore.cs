@@ -31,7 +31,9 @@ public sealed record JournalRestore(string Journal, string HostId, long Events, 
         progress?.Report(new("restoring"));
         try
         {
-            var previous = SqliteRestore.Replace(path, backup, now, copy => KeptRevocations.AddTo(copy, KeptRevocations.Read(path)));
+            var previous = SqliteRestore.Replace(path, backup, now, copy =>
+                KeptRevocations.AddTo(copy, KeptRevocations.Read(path))
+            );
             return new(path, host.ToString(), events, previous ?? "");
         }
         catch (DatabaseInUseException e)

@@ -76,7 +76,12 @@ internal static partial class SnapshotsMapping
             Cluster = proto.Cluster.ToOptionalGuid(),
             Term = proto.Term,
             RecordsRemovals = proto.RecordsRemovals,
-            Policy = Domain.Policy.RuleSet.Create(proto.PolicyTerm, proto.PolicyRevision, proto.PolicyRules, proto.PolicyClaims),
+            Policy = Domain.Policy.RuleSet.Create(
+                proto.PolicyTerm,
+                proto.PolicyRevision,
+                proto.PolicyRules,
+                proto.PolicyClaims
+            ),
             Tombstones = proto.Tombstones.ToDomain(),
             Conflicts = [.. proto.Conflicts.Select(c => c.ToDomain())],
             Credentials = proto.Credentials.ToImmutableDictionary(c => c.Fingerprint, c => c.ToDomain()),

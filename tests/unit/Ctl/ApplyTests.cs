@@ -246,8 +246,10 @@ public sealed class ApplyTests : IAsyncLifetime
     {
         await Apply(Named + Web);
         await Node.Join("web", _api.Host.Container("c1"));
-        var renamed = Named + Web.Replace("web", "shop", StringComparison.Ordinal)
-            .Replace("eth0}", "eth0, ipvlan_mode: l3}", StringComparison.Ordinal);
+        var renamed =
+            Named
+            + Web.Replace("web", "shop", StringComparison.Ordinal)
+                .Replace("eth0}", "eth0, ipvlan_mode: l3}", StringComparison.Ordinal);
         Assert.Contains("has endpoints (c1 on ", (await Apply(renamed, "--prune")).Error, StringComparison.Ordinal);
 
         await Run("endpoint rm c1");

@@ -117,7 +117,10 @@ public sealed class HealthConditionTests : IAsyncLifetime
             await DiskChecks.Test(_daemon);
 
             await Eventually.True(() => GetPublishedState() == DiskState.Hung, "the feed reports the disk");
-            var status = await http.GetFromJsonAsync($"/v1/status?key={_daemon.PageKey}", ContractJson.Default.NodeStatus);
+            var status = await http.GetFromJsonAsync(
+                $"/v1/status?key={_daemon.PageKey}",
+                ContractJson.Default.NodeStatus
+            );
             Assert.Single(status!.Conditions, c => c is { Code: Code, Severity: "error" });
             Assert.Matches($"ipvland_health_conditions{{.*\"{Code}\".*}} 1", await http.GetStringAsync("/metrics"));
             using var ready = await http.GetAsync("/readyz");

@@ -45,7 +45,12 @@ public sealed class DockerObserverTests : DockerPluginTestBase
     {
         var pool = await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"));
         await StartContainer(pool, 'a', 'b', "10.1.0.2/24");
-        var names = new EndpointNames { Runtime = EndpointNames.Docker, Container = "db", Labels = ["token=t"] };
+        var names = new EndpointNames
+        {
+            Runtime = EndpointNames.Docker,
+            Container = "db",
+            Labels = ["token=t"],
+        };
         await Node.Ask(new NameEndpointCommand(Assert.Single(Node.View.Endpoints).Key, names));
         await using var dockerd = await FakeNode.Start();
         dockerd.On("GET /networks", "[]");

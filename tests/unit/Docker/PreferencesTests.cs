@@ -105,7 +105,10 @@ public sealed class PreferencesTests : DockerPluginTestBase
             """;
         await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"), ("policy", policy));
 
-        var error = await CallForError("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24", options: ports));
+        var error = await CallForError(
+            "NetworkDriver.CreateEndpoint",
+            Endpoint('a', 'b', "10.1.0.2/24", options: ports)
+        );
 
         Assert.Equal(fails, error.Contains("other machines reach every port", StringComparison.Ordinal));
         Assert.Equal(fails, Node.View.Endpoints.Count == 0);

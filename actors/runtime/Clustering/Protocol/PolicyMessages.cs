@@ -7,7 +7,13 @@ public sealed record ChangePolicyRequest(ChangePolicy Change) : IRegistryRequest
 {
     ResendRule IRegistryRequest.Resend =>
         ResendRule.Once(
-            stamp => new ChangePolicyRequest(new ChangePolicy(stamp, Change.Add, Change.Remove, Change.Prunes) { Claim = Change.Claim, Release = Change.Release }),
+            stamp => new ChangePolicyRequest(
+                new ChangePolicy(stamp, Change.Add, Change.Remove, Change.Prunes)
+                {
+                    Claim = Change.Claim,
+                    Release = Change.Release,
+                }
+            ),
             r => new AccessChanged(r.Version)
         );
 

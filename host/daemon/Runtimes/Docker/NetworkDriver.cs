@@ -339,7 +339,8 @@ internal sealed class NetworkDriver(
             // Docker sends the ports to each of the container's networks. One without NAT refuses a host address.
             Publish =
                 hasNat && !state.Spec.Internal ? DockerJson.PortsToPublish(call.Options)
-                : PortRules.IsExposed(state.Spec) ? [.. DockerJson.PortsToPublish(call.Options).Where(PortRules.NamesAddress).Take(1)]
+                : PortRules.IsExposed(state.Spec)
+                    ? [.. DockerJson.PortsToPublish(call.Options).Where(PortRules.NamesAddress).Take(1)]
                 : [],
         };
         var reply = await commands.Send(command);

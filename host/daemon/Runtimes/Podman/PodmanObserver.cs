@@ -133,7 +133,12 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
     /// Adds the Compose project and service, and the labels that select members of a service address. Other labels are
     /// left out, because rules would start to match them some time after each start.
     /// </summary>
-    private static async Task<EndpointNames> Complete(DockerApi api, EndpointState endpoint, DockerContainer container, HostView view)
+    private static async Task<EndpointNames> Complete(
+        DockerApi api,
+        EndpointState endpoint,
+        DockerContainer container,
+        HostView view
+    )
     {
         var found = DockerInspector.GetNames(container, "", new());
         var needed = GetServices(view, endpoint.Network).Select(s => s.Member).ToHashSet();

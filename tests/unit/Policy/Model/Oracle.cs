@@ -121,7 +121,9 @@ public sealed record Oracle(Dictionary<string, string> Modes, List<TypedRule> Ru
     private bool IsOpened(Party party, IEnumerable<(string Own, string Peer)> rules) =>
         party.Network is not { } network
         || Modes[network] != "closed"
-        || rules.Any(r => Names(r.Own, network) || !Modes.Keys.Any(other => other != network && NamesPeer(r.Peer, other)));
+        || rules.Any(r =>
+            Names(r.Own, network) || !Modes.Keys.Any(other => other != network && NamesPeer(r.Peer, other))
+        );
 
     private bool NamesPeer(string selector, string network) =>
         Names(selector, network) && (!IsAddress(selector) || Modes[network] != "open");

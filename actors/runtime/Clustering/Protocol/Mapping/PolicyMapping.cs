@@ -25,7 +25,13 @@ internal static partial class PolicyMapping
     private static partial Wire.ChangePolicyRequest Write(ChangePolicy change);
 
     public static ChangePolicyRequest ToDomain(Wire.ChangePolicyRequest p) =>
-        new(new ChangePolicy(p.Stamp.ToDomain(), [.. p.Add], [.. p.Remove], p.Prunes) { Claim = [.. p.Claim], Release = [.. p.Release] });
+        new(
+            new ChangePolicy(p.Stamp.ToDomain(), [.. p.Add], [.. p.Remove], p.Prunes)
+            {
+                Claim = [.. p.Claim],
+                Release = [.. p.Release],
+            }
+        );
 
     public static Wire.DenialsQuery ToProto(DenialsQuery _) => new() { Detailed = true };
 
