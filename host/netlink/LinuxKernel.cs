@@ -1,12 +1,14 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.HostGuard;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Netlink.Changes;
 using IpvlanActors.Netlink.Dhcp;
 using IpvlanActors.Netlink.Encryption;
+using IpvlanActors.Netlink.HostGuard;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Namespaces;
 using IpvlanActors.Netlink.Nat;
@@ -208,14 +210,21 @@ public sealed class LinuxKernel : IKernel
         TableMonitor.Start(
             _connection,
             (_, table, chain) =>
-                table is NatRules.Table or HostEncryption.Table
+                table is NatRules.Table or HostEncryption.Table or SetHostGuard.Table
                 || chain is HostForwarding.Chain or HostForwarding.NatChain,
             onChanged
         );
 
     public T For<T>()
         where T : class =>
-        new object[] { _nat, new EncryptionOps(_connection), new ServiceOps(_connection), new DhcpKernel(_connection) }
+        new object[]
+        {
+            _nat,
+            new EncryptionOps(_connection),
+            new ServiceOps(_connection),
+            new DhcpKernel(_connection),
+            new HostGuardOps(_connection),
+        }
             .OfType<T>()
             .Single();
 
@@ -287,7 +296,7 @@ public sealed class LinuxKernel : IKernel
         {
             CreateDummy or CreateVlan or CreateRuntimeLink or SetLinkUp or SetLinkMtu => BatchKind.HostLink,
             SetPrivateLink or SetEncryption => BatchKind.HostLink,
-            SetGatewayNeighbour or DeleteGatewayNeighbour => BatchKind.Nat,
+            SetGatewayNeighbour or DeleteGatewayNeighbour or SetHostGuard => BatchKind.Nat,
             SetNat or DeleteConnections or SetServiceBinding or SetServiceRedirect => BatchKind.Nat,
             DeleteLink => BatchKind.DeleteLinks,
             PlugSlave => BatchKind.Plug,
@@ -359,6 +368,7 @@ public sealed class LinuxKernel : IKernel
             DeleteGatewayNeighbour o => _gatewayNeighbours.Delete(o),
             SetEncryption o => new EncryptionOps(_connection).Set(o, _links),
             SetNat o => _nat.Set(o),
+            SetHostGuard o => new HostGuardOps(_connection).Set(o),
             DeleteConnections o => _nat.Delete(o),
             SetServiceBinding o => new ServiceOps(_connection).Set(o),
             SetServiceRedirect o => new ServiceOps(_connection).Set(o),

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.HostGuard;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.ServiceAddresses;
@@ -85,6 +86,8 @@ public static class UninstallCommand
                     ),
             };
             var ops = KernelDelta.Between(Nothing, observed).Ops.AddRange(OldNatObjects.DeleteLinks(observed.Links));
+            if (kernel.ListTables().Contains(SetHostGuard.Table))
+                ops = ops.Add(new SetHostGuard([]));
             var remaining = dryRun ? ops.Length : Apply(kernel, ops, error);
             if (!dryRun)
                 OldNatObjects.DeleteFilters(observed.Links);

@@ -3,6 +3,7 @@ using IpvlanActors.Daemon.Features.Dhcp;
 using IpvlanActors.Daemon.Features.Discovery;
 using IpvlanActors.Daemon.Features.Dns;
 using IpvlanActors.Daemon.Features.Encryption;
+using IpvlanActors.Daemon.Features.HostGuard;
 using IpvlanActors.Daemon.Features.Macvlan;
 using IpvlanActors.Daemon.Features.Nat;
 using IpvlanActors.Daemon.Features.Policy;
@@ -25,6 +26,7 @@ internal abstract class Feature
     public static ImmutableArray<Feature> All { get; } =
     [
         new NatFeature(),
+        new HostGuardFeature(),
         new ServiceAddressFeature(),
         new EncryptionFeature(),
         new PolicyFeature(),

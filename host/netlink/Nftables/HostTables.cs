@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.HostGuard;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Policy;
 
@@ -8,7 +9,14 @@ namespace IpvlanActors.Netlink.Nftables;
 /// <summary>Finds ipvland's nftables tables, which a saved firewall can bring back at any time.</summary>
 internal static class HostTables
 {
-    private static readonly string[] Names = [NatRules.Table, HostFilter.Table, Quarantine.Table, HostEncryption.Table];
+    private static readonly string[] Names =
+    [
+        NatRules.Table,
+        HostFilter.Table,
+        Quarantine.Table,
+        HostEncryption.Table,
+        SetHostGuard.Table,
+    ];
 
     /// <summary>Lists those in the calling thread's namespace.</summary>
     public static ImmutableArray<string> List() => [.. ListAll().Intersect(Names)];

@@ -48,28 +48,16 @@ public sealed partial class IsolationTests(IsolationFixture lab) : IClassFixture
         );
 
     [NatFact]
-    public async Task Firewall_rules_in_the_manual_stop_one_way_traffic_to_the_host()
+    public async Task Deleted_table_that_guards_the_host_is_restored()
     {
-        var rules = string.Join('\n', Manual.Where(line => line.StartsWith("nft ", StringComparison.Ordinal)));
-        var probes = new List<Probe>();
-        foreach (var (mode, number) in new[] { (L3, 1), (L3s, 2) })
-        {
-            var script = rules
-                .Replace("10.1.0.0/16", $"10.6{number}.0.0/16", StringComparison.Ordinal)
-                .Replace("fd00:1::/48", $"fd6{number}::/48", StringComparison.Ordinal);
-            (await lab.H1.Namespace.Run("sh", "-ec", script)).EnsureSuccess();
-            probes.AddRange(To(mode.Source, Reach.None, lab.GetHost(1, mode.Vlan!.Value), mode.HostEndpoint));
-            probes.AddRange(To(mode.Source, Reach.Full, [mode.Sibling, .. mode.Remote]));
-        }
+        (await lab.H1.Namespace.Run("nft", "delete table inet ipvland_host")).EnsureSuccess();
 
-        try
-        {
-            await AssertAll(probes);
-        }
-        finally
-        {
-            (await lab.H1.Namespace.Run("nft", "delete table inet containers")).EnsureSuccess();
-        }
+        await Eventually.Holds(
+            async () => (await lab.H1.Namespace.Run("nft", "list table inet ipvland_host")).EnsureSuccess(),
+            20,
+            lab.H1
+        );
+        await AssertAll(To(L3.Source, Reach.None, lab.GetHost(1, L3.Vlan!.Value)));
     }
 
     [NatFact]
@@ -155,7 +143,6 @@ public sealed partial class IsolationTests(IsolationFixture lab) : IClassFixture
             "One way" => Reach.UdpArrives,
             "IPv4 only" => isIpv6 ? Reach.None : Reach.Full,
             "IPv4 one way" => isIpv6 ? Reach.None : Reach.UdpArrives,
-            "IPv6 one way" => isIpv6 ? Reach.UdpArrives : Reach.None,
             _ => throw new LabException($"The reachability table has the unknown value '{cell}'."),
         };
 
@@ -214,9 +201,10 @@ public sealed partial class IsolationTests(IsolationFixture lab) : IClassFixture
             ("Its host, with host_access", var vlan) when vlan is null || mode == l2 => [mode.HostEndpoint],
             ("Its host, with host_access", { } vlan) => mode == Nat ? [] : [mode.HostEndpoint, lab.GetHost(1, vlan)],
             ("Its host's addresses on the parent", { } vlan) => [lab.GetHost(1, vlan)],
-            ("The same, if another network on the parent has host_access", { } vlan) => mode == l2
-                ? [lab.GetHost(1, vlan)]
-                : [lab.GetHost(1, vlan), mode.HostEndpoint],
+            ("The same, if another network on the parent has host_access", { } vlan) => mode == Nat
+                ? [lab.GetHost(1, vlan), mode.HostEndpoint]
+                : [lab.GetHost(1, vlan)],
+            ("That network's host_access address", { }) => mode == Nat ? [] : [mode.HostEndpoint],
             ("Its host's addresses on other links", _) => [lab.GetHost(1, otherVlan)],
             ("Its host's loopback addresses", _) => [new(lab.H1.Namespace, "127.0.0.1", "::1")],
             ("Another host's address on the parent", { } vlan) => mode == l2

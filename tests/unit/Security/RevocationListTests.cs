@@ -107,7 +107,7 @@ public sealed class RevocationListTests : IAsyncLifetime
         await _second.Stop();
         await _first.Stop();
 
-        JournalRestore.Run(_first.Host.Journal, backup, DateTimeOffset.UtcNow);
+        JournalRestore.Run(Path.Combine(_first.Host.Folder, "journal.db"), backup, DateTimeOffset.UtcNow);
         _second.Host.Restore(_backup);
         await _first.Start();
         await _second.Start();
