@@ -35,6 +35,7 @@ namespace IpvlanActors.Api;
 [JsonSerializable(typeof(PromoteReply))]
 [JsonSerializable(typeof(ReloadReply))]
 [JsonSerializable(typeof(PageLink))]
+[JsonSerializable(typeof(AuthorityRotated))]
 [JsonSerializable(typeof(RenewCredentialRequest))]
 [JsonSerializable(typeof(RestoreAuthorityRequest))]
 [JsonSerializable(typeof(StateMessage))]

@@ -131,7 +131,19 @@ public sealed record RevokedAccess(string Holder, DateTimeOffset Since, string A
 
 /// <summary>The result of revoking or restoring access.</summary>
 /// <param name="PendingHosts">The hosts that have not confirmed the revocations.</param>
-public sealed record AccessResult(string Holder, IReadOnlyList<PendingHost> PendingHosts);
+public sealed record AccessResult(string Holder, IReadOnlyList<PendingHost> PendingHosts)
+{
+    /// <summary>The profiles that were revoked because the revoked host had issued them.</summary>
+    public IReadOnlyList<string>? Profiles { get; init; }
+
+    /// <summary>Whether the revoked host had the CA key, so that it keeps its access until the CA is rotated.</summary>
+    public bool HadCaKey { get; init; }
+}
+
+/// <summary>The result of replacing the cluster's CA.</summary>
+/// <param name="Hosts">The hosts that have a new certificate.</param>
+/// <param name="Profiles">The profiles that were valid, and must be issued again.</param>
+public sealed record AuthorityRotated(IReadOnlyList<string> Hosts, IReadOnlyList<string> Profiles);
 
 /// <param name="Healthy">True if no check found an error. There may still be warnings.</param>
 public sealed record DoctorReport(bool Healthy, IReadOnlyList<DoctorFinding> Findings);

@@ -1,3 +1,4 @@
+using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport;
@@ -27,6 +28,7 @@ internal sealed class Connection(
 
     private readonly FrameReader _reader = new(stream);
     private readonly FrameWriter _writer = new(stream, context.MaxQueuedBytes);
+    private X509Certificate2Collection? _authorities = context.Tls?.Authorities;
     private ByteString? _handshake;
     private ClientGuard? _guard;
     private ReplyChannel? _replies;
@@ -165,11 +167,19 @@ internal sealed class Connection(
         return new(LocalAddress.Protocol, origin.System, origin.Host, (int)origin.Port);
     }
 
-    /// <summary>Runs for every frame, because a certificate can expire or be revoked during a long poll.</summary>
+    /// <summary>Runs for every frame, because a certificate can expire, be revoked or lose its CA at any time.</summary>
     private bool CheckCertificate()
     {
         if (certificate is null)
             return true;
+        if (context.Tls?.Authorities is { } current && !ReferenceEquals(current, _authorities))
+        {
+            // The peer reconnects, and the handshake then decides whether its certificate is still trusted.
+            if (!_authorities!.All(current.Contains))
+                return false;
+            _authorities = current;
+        }
+
         var hasExpired = _guard is not null && context.Access.Clock.GetUtcNow() > certificate.NotAfter;
         if (!hasExpired && !context.Access.IsRevoked(certificate))
             return true;

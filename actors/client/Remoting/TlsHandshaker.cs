@@ -17,6 +17,8 @@ internal sealed class TlsHandshaker(TlsSetup setup, AccessSetup access)
 
     public HttpHandler? Http => setup.Http;
 
+    public X509Certificate2Collection Authorities => setup.Credentials.Authorities;
+
     /// <exception cref="CredentialsException">The peer has no valid host certificate.</exception>
     public async Task<PeerCertificate> Connect(SslStream stream, string host, CancellationToken cancel)
     {

@@ -16,6 +16,10 @@ public static class CredentialRules
 
     private static readonly TimeSpan MaxWarningPeriod = TimeSpan.FromDays(30);
 
+    /// <summary>Returns whether the recorded caller of an issue, as <c>CALLER on HOST</c>, used this host.</summary>
+    public static bool IsFromHost(string caller, string host) =>
+        caller.Split(" on ") is [_, .., var name] && HostNames.Match(name, host);
+
     /// <summary>Returns the valid certificate that expires last, for each name that has one.</summary>
     public static IEnumerable<CredentialIssued> GetNewest(Catalogue catalogue, DateTimeOffset now) =>
         catalogue

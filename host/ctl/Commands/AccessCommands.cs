@@ -118,9 +118,20 @@ internal static class AccessCommands
                 if (note is null)
                     return session.Print(session.Json ? "" : line);
 
-                rollout.Add(Session.Read(body, c => c.AccessResult).PendingHosts, withdraws: isRevoking);
+                var result = Session.Read(body, c => c.AccessResult);
+                rollout.Add(result.PendingHosts, withdraws: isRevoking);
                 session.WriteNote(note);
-                return session.Print(session.Json ? JsonText.Format(body) : line);
+                if (result.Profiles is [_, ..] profiles)
+                    session.WriteNote($"also revoked the profiles that {name} issued: {string.Join(", ", profiles)}.");
+                var printed = session.Print(session.Json ? JsonText.Format(body) : line);
+                return !result.HadCaKey
+                    ? printed
+                    : session.ReportError(
+                        $"{name} had the CA key, so it can still create certificates. Run 'ipvlanctl cluster ca rotate' "
+                            + "on the registry host.",
+                        RefusalCodes.ChangeIncomplete,
+                        ExitCode.NotInForce
+                    );
             });
     }
 }

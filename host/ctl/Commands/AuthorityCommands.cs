@@ -9,7 +9,8 @@ internal static class AuthorityCommands
         new Verb("ca", "Manage the CA that 'cluster init' created", "ipvlanctl cluster ca status").With(
             Status(globals),
             Backup(globals),
-            Restore(globals)
+            Restore(globals),
+            Rotate(globals)
         );
 
     private static Verb Status(GlobalOptions globals) =>
@@ -57,6 +58,29 @@ internal static class AuthorityCommands
                     )
                 )
             );
+    }
+
+    private static Verb Rotate(GlobalOptions globals) =>
+        new Verb(
+            "rotate",
+            "Replace the CA and all host certificates, which ends every profile and join token. Run this on the "
+                + "registry host",
+            "ipvlanctl cluster ca rotate"
+        )
+        {
+            Fields = c => c.AuthorityRotated,
+        }.WithAction(globals, s =>
+            s.SendAndHandle(HttpMethod.Post, "v1/cluster/ca/rotate", null, body =>
+                s.Render(body, s.Json, c => c.AuthorityRotated, WriteRotation)
+            )
+        );
+
+    private static void WriteRotation(AuthorityRotated rotated, OutputTarget page)
+    {
+        page.Out.WriteLine($"The CA is replaced on {Table.Sanitize(string.Join(", ", rotated.Hosts))}.");
+        foreach (var name in rotated.Profiles.Select(Table.Sanitize))
+            page.Out.WriteLine($"Profile {name} has ended. Issue it again with 'ipvlanctl access renew {name}'.");
+        page.Out.WriteLine("Back up the new key with 'ipvlanctl cluster ca backup DIR'.");
     }
 
     private static void WriteStatus(EnrolmentStatus status, OutputTarget page) =>

@@ -183,7 +183,7 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
         if (
             File.Exists(present.RecordPath)
             && AreEqual(saved.KeyPath, present.KeyPath)
-            && AreEqual(saved.AuthorityPath, present.AuthorityPath)
+            && (AreEqual(saved.AuthorityPath, present.AuthorityPath) || IsRetired(saved, present))
         )
         {
             return;
@@ -198,6 +198,19 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
         // The other files have no effect without the record, so it comes last.
         foreach (var name in List(saved.Folder).OrderBy(name => name == Path.GetFileName(saved.RecordPath)))
             present.Write(Path.Combine(present.Folder, name), File.ReadAllText(Path.Combine(saved.Folder, name)));
+    }
+
+    private static bool IsRetired(EnrolmentStore saved, EnrolmentStore present)
+    {
+        try
+        {
+            var pins = present.Read()?.RetiredAuthorities ?? [];
+            return saved.LoadAuthorities().Select(JoinToken.GetPin).Intersect(pins).Any();
+        }
+        catch (Exception e) when (e is ConfigException or IOException)
+        {
+            return false; // The restore replaces the damaged files.
+        }
     }
 
     private void CopyAll(string from, string to, string suffix)

@@ -135,6 +135,24 @@ internal sealed class AuthorityKey(EnrolmentService enrolment)
         return refusal is null ? response : refusal;
     }
 
+    /// <summary>
+    /// Returns whether a host, even a revoked one, has had the key. Only the host that sent it is sure to know that.
+    /// </summary>
+    public async Task<bool> WasSentTo(string name)
+    {
+        var wasSent = Lists(enrolment.Record.KeyHolders);
+        var options = new ParallelOptions { MaxDegreeOfParallelism = EnrolmentService.MaxConcurrentHosts };
+        await Parallel.ForEachAsync(enrolment.ReachableHosts.TakeWhile(_ => !wasSent), options, async (host, cancel) =>
+        {
+            var response = await enrolment.Send(host, new(PeerRequest.ListKeyHolders), cancel);
+            if (response.Refused is null && Lists(response.Value.KeyHolders))
+                wasSent = true;
+        });
+        return wasSent;
+
+        bool Lists(IReadOnlyList<string>? holders) => holders?.Any(holder => HostNames.Match(holder, name)) == true;
+    }
+
     /// <summary>Returns the current hosts that are known to have the key.</summary>
     public IReadOnlyList<string> GetHolders()
     {

@@ -143,6 +143,18 @@ internal sealed class CredentialIssuer(EnrolmentService enrolment)
         var (key, role) = subject.Value;
         var profile = (request.Name!, PeerCertificate.HashKey(key), role);
         var isSelfRenewal = caller == CredentialRules.SelfRenewal;
+        if (
+            isSelfRenewal
+            && !Catalogue.Credentials.Values.Any(c => (c.Name, c.KeyHash) == (profile.Item1, profile.Item2))
+        )
+        {
+            // Otherwise a host could obtain a profile that is not recorded as its own.
+            return new Refusal(
+                RefusalCodes.CredentialUnknown,
+                $"the cluster lists no profile {request.Name} with this key. Run 'ipvlanctl access issue {request.Name}'."
+            );
+        }
+
         if (isSelfRenewal && enrolment.Renewals.TryGetValue(profile, out var last) && IsFresh(last))
             return new PeerResponse(last);
         using var certificate = CertificateFactory.Sign(

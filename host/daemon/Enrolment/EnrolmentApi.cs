@@ -54,6 +54,8 @@ internal static class EnrolmentApi
                 Export(enrolment, http, cancel).ToJson()
             )
             .WithOperation("Export the cluster's CA with its private key", typeof(AuthorityBackup));
+        app.MapPost("/v1/cluster/ca/rotate", (HttpContext http, CancellationToken _) => Rotate(enrolment, http))
+            .WithCommand<RotateAuthorityCommand>("Replace the cluster's CA", typeof(AuthorityRotated));
         app.MapPost("/v1/cluster/ca/restore", (RestoreAuthorityRequest request) => Restore(enrolment, request))
             .WithOperation("Install the CA key on this host", typeof(EnrolmentStatus));
     }
@@ -68,6 +70,14 @@ internal static class EnrolmentApi
             : new Refusal(
                 RefusalCodes.Forbidden,
                 "a profile cannot export the CA key. Run the command on the registry host, without a profile."
+            );
+
+    private static async Task<IResult> Rotate(EnrolmentService enrolment, HttpContext http) =>
+        http.Features.Get<ClusterPortCaller>() is null
+            ? await enrolment.Daemon.Node.Send(new RotateAuthorityCommand(enrolment)).ToJson()
+            : Problems.From(
+                RefusalCodes.Forbidden,
+                "a profile cannot rotate the CA, because it would end midway. Run the command on the registry host."
             );
 
     private static IResult Restore(EnrolmentService enrolment, RestoreAuthorityRequest request) =>

@@ -19,6 +19,9 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
     private static readonly TimeSpan ExchangeTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(5);
 
+    /// <summary>Further CAs to accept. During a rotation, hosts change over one after another.</summary>
+    public X509Certificate2Collection Trusted { get; init; } = [];
+
     /// <summary>Returns a host's verified greeting, and the local address that was used to reach it.</summary>
     public Task<Result<(Greeting Greeting, IPAddress Local)>> Greet(EndPoint host, CancellationToken cancel) =>
         Exchange(
@@ -135,7 +138,7 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
     private Refusal? Verify(string host, Greeting greeting, X509Certificate2 presented)
     {
         using var authority = X509Certificate2.CreateFromPem(greeting.Authority);
-        if (JoinToken.GetPin(authority) != pin)
+        if (JoinToken.GetPin(authority) != pin && !Trusted.Any(a => a.RawData.SequenceEqual(authority.RawData)))
         {
             return new Refusal(
                 RefusalCodes.TokenInvalid,
@@ -153,7 +156,7 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
             );
         }
 
-        var reason = new MeshCredentials(presented, [authority]).Judge(presented);
+        var reason = new MeshCredentials(presented, [authority, .. Trusted]).Judge(presented);
         if (reason is null && PeerCertificate.Of(presented) is var peer)
         {
             reason =

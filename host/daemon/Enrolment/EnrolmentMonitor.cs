@@ -10,7 +10,7 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(64);
 
     /// <summary>The cluster state at the last offer to be the standby. A change may have removed a holder.</summary>
-    private (string? Registry, long Removals, int Revocations, int Voters) _offered;
+    private (string? Registry, long Removals, int Revocations, int Voters, string? Authority) _offered;
 
     /// <summary>Returns why a host that is meant to join a cluster must not allocate yet, or null.</summary>
     public static Refusal? GetFence(DaemonSettings settings) =>
@@ -137,7 +137,8 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
             enrolment.Registry,
             catalogue.Tombstones.HostRemovals.Sum(r => (long)r.Value),
             catalogue.Revoked.Count,
-            enrolment.Node.View.Current.Host.Voters.Length
+            enrolment.Node.View.Current.Host.Voters.Length,
+            enrolment.Daemon.Credentials?.Authorities[0].Thumbprint
         );
         if (state != _offered && enrolment.IsRegistered)
         {

@@ -44,6 +44,12 @@ internal sealed record PeerRequest(
     /// <summary>Requests a copy of the CA key.</summary>
     public const string CopyKey = "copy-key";
 
+    /// <summary>Requests the names of the hosts that the server has recorded as having the CA key.</summary>
+    public const string ListKeyHolders = "list-key-holders";
+
+    /// <summary>Carries one step of a CA rotation.</summary>
+    public const string Rotate = "rotate";
+
     /// <summary>Checks that the server can connect to the client's cluster port.</summary>
     public const string DialBack = "dial-back";
 
@@ -61,6 +67,9 @@ internal sealed record PeerRequest(
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public SurveyMessage? Message { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RotationStep? Rotation { get; init; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public Guid Cluster { get; init; }

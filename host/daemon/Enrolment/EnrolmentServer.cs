@@ -2,6 +2,7 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using IpvlanActors.Client.Security;
+using IpvlanActors.Domain.Enrolment;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Daemon.Enrolment;
@@ -61,13 +62,19 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
                 await kubernetes.Admission.Admit(enrolment, request, cancel),
             PeerRequest.Renew => CheckMember(peer) ?? await Renew(peer!.Name, request, cancel),
             PeerRequest.CopyKey => CheckMember(peer) ?? enrolment.AuthorityKey.Share(peer!.Name),
+            PeerRequest.ListKeyHolders => CheckMember(peer) ?? ListKeyHolders(),
+            PeerRequest.Rotate when request.Rotation is { } step => CheckMember(peer)
+                ?? CheckRegistry(peer!)
+                ?? new AuthorityRotation(enrolment).Apply(step),
             PeerRequest.Issue when request is { Credential: { } credential, Caller: { } caller } => CheckMember(peer)
                 ?? await new CredentialIssuer(enrolment).Sign(
                     credential with
                     {
                         Renewable = request.IsRenewable,
                     },
-                    caller,
+                    caller == CredentialRules.SelfRenewal || CredentialRules.IsFromHost(caller, peer!.Name)
+                        ? caller
+                        : $"{caller} on {peer.Name}",
                     cancel
                 ),
             PeerRequest.DialBack
@@ -161,6 +168,18 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
 
     private Result<PeerResponse> CheckMerge(Guid cluster) =>
         new PeerResponse { IsMerged = new MergePreparation(enrolment).HasAbsorbed(cluster) };
+
+    private Result<PeerResponse> ListKeyHolders() => new PeerResponse(KeyHolders: enrolment.Record.KeyHolders);
+
+    private Refusal? CheckRegistry(PeerCertificate peer)
+    {
+        var cluster = enrolment.Models.Cluster.Current;
+        return
+            cluster.Members.FirstOrDefault(m => m.Address == cluster.Registry)?.Host is { } id
+            && peer.IsOfHost(KnownMembers.GetName(id, enrolment.Models))
+            ? null
+            : new(RefusalCodes.Forbidden, $"{peer.Name} does not run the registry. Check 'ipvlanctl cluster status'.");
+    }
 
     /// <summary>Refuses a client unless it has a host certificate that has not been revoked.</summary>
     private Refusal? CheckHost(PeerCertificate? peer) =>

@@ -10,6 +10,9 @@ namespace IpvlanActors.Daemon.Enrolment;
 /// <summary>Holds the state that all enrolment components share, and runs one membership change at a time.</summary>
 internal sealed class EnrolmentService(DaemonContext daemon)
 {
+    /// <summary>The number of hosts to contact concurrently.</summary>
+    public const int MaxConcurrentHosts = 16;
+
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(50);
 
     /// <summary>Leaves time for a rollback within the timeout of ipvlanctl.</summary>
@@ -156,7 +159,8 @@ internal sealed class EnrolmentService(DaemonContext daemon)
     public async Task<Result<PeerResponse>> Send(string host, PeerRequest request, CancellationToken cancel)
     {
         using var certificate = Store.LoadCertificate();
-        return await new EnrolmentClient(Node, GetPin(), certificate).Send(host, request, cancel);
+        var client = new EnrolmentClient(Node, GetPin(), certificate) { Trusted = Store.LoadAuthorities() };
+        return await client.Send(host, request, cancel);
     }
 
     public Task<Result<T>> Ask<T>(NodeCommand<T> command)

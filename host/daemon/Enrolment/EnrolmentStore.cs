@@ -94,7 +94,16 @@ internal sealed class EnrolmentStore(string data)
     public void Save(EnrolmentRecord record) =>
         Write(RecordPath, JsonSerializer.Serialize(record, EnrolmentJson.Default.EnrolmentRecord));
 
-    public X509Certificate2 LoadAuthority() => X509CertificateLoader.LoadCertificateFromFile(AuthorityPath);
+    /// <summary>Returns all trusted CAs, of which there are several during a rotation.</summary>
+    public X509Certificate2Collection LoadAuthorities()
+    {
+        var authorities = new X509Certificate2Collection();
+        authorities.ImportFromPemFile(AuthorityPath);
+        return authorities;
+    }
+
+    /// <summary>Returns the CA that signs.</summary>
+    public X509Certificate2 LoadAuthority() => X509Certificate2.CreateFromPem(File.ReadAllText(AuthorityPath));
 
     public X509Certificate2 LoadCertificate() => X509Certificate2.CreateFromPemFile(CertificatePath, KeyPath);
 
@@ -178,4 +187,7 @@ public sealed record EnrolmentRecord(
 {
     /// <summary>The address that the host left because it had disappeared, or null.</summary>
     public string? LostAddress { get; init; }
+
+    /// <summary>The pins of the CAs that rotations have replaced, and that a restore must not bring back.</summary>
+    public IReadOnlyList<string>? RetiredAuthorities { get; init; }
 }

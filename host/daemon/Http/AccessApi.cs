@@ -9,8 +9,9 @@ internal static class AccessApi
     private const string PreferenceHint =
         ". With the header 'Prefer: return=representation', the response is 200 and lists the pending hosts";
 
-    public static void Map(IEndpointRouteBuilder app, Node node)
+    public static void Map(IEndpointRouteBuilder app, DaemonContext daemon)
     {
+        var node = daemon.Node;
         app.MapGet(Path, (HttpContext http) =>
                 Paging.List(
                     http,
@@ -33,12 +34,12 @@ internal static class AccessApi
                 )
             )
             .WithList<CredentialSummary>("List the client certificates that the cluster issued, keyed by fingerprint");
-        app.MapPut(Path + "/{holder}", (string holder, HttpContext http) => Change(node, new(holder, true), http))
+        app.MapPut(Path + "/{holder}", (string holder, HttpContext http) => Change(daemon, new(holder, true), http))
             .WithCommand<ChangeAccessCommand>(
                 "Revoke access on every host, by name or by the SHA-256 of a certificate or token" + PreferenceHint,
                 null
             );
-        app.MapDelete(Path + "/{holder}", (string holder, HttpContext http) => Change(node, new(holder, false), http))
+        app.MapDelete(Path + "/{holder}", (string holder, HttpContext http) => Change(daemon, new(holder, false), http))
             .WithCommand<ChangeAccessCommand>(
                 "Restore access for a revoked name, certificate or token" + PreferenceHint,
                 null
@@ -46,8 +47,24 @@ internal static class AccessApi
     }
 
     /// <summary>Responds with 204, unless the caller requests a body (RFC 7240).</summary>
-    private static Task<IResult> Change(Node node, ChangeAccessCommand command, HttpContext http) =>
+    private static Task<IResult> Change(DaemonContext daemon, ChangeAccessCommand command, HttpContext http) =>
         http.Request.Headers.GetCommaSeparatedValues("Prefer").Contains("return=representation")
-            ? node.Send(command).ToJson(reply => new AccessResult(reply.Holder, reply.PendingHosts))
-            : node.Send(command).ToNoContent();
+            ? Change(daemon, command).ToJson()
+            : Change(daemon, command).ToNoContent();
+
+    private static async Task<Result<AccessResult>> Change(DaemonContext daemon, ChangeAccessCommand command)
+    {
+        var result = (await daemon.Node.Send(command)).Map(reply => new AccessResult(reply.Holder, reply.PendingHosts));
+        var hosts = daemon.Node.Context.ReadModels.Catalogue.Current.Hosts.Values;
+        var isHost = daemon.Settings.Enrolment is not null && hosts.Any(h => HostNames.Match(command.Holder, h.Name));
+        if (result.Refused is not null || !command.IsRevoked || !isHost)
+            return result;
+        var issued = await daemon.Node.Send(new RevokeIssuedAccessCommand(command.Holder));
+        var hadKey = await daemon.Enrolment.AuthorityKey.WasSentTo(command.Holder);
+        return issued.Map(r => new AccessResult(command.Holder, r.PendingHosts)
+        {
+            Profiles = r.Profiles,
+            HadCaKey = hadKey,
+        });
+    }
 }

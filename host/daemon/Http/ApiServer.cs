@@ -101,7 +101,7 @@ internal static partial class ApiServer
         DirectoryApi.Map(app, daemon.Node.Context.ReadModels);
         NodeApi.Map(app, daemon, isPublic);
         BgpApi.Map(app, daemon);
-        AccessApi.Map(app, daemon.Node);
+        AccessApi.Map(app, daemon);
         EventApi.Map(app, daemon.Node, daemon.Settings.JournalPath);
         JournalApi.Map(app, daemon.Settings.JournalPath);
         HistoryApi.MapState(app, daemon.Node);

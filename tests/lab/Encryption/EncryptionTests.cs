@@ -271,7 +271,7 @@ public sealed class EncryptionTests(PodNetworkFixture racks) : IClassFixture<Pod
         await lab.AssertConnected();
 
         await racks.H1.Ctl.RunChecked("cluster promote"); // The registry's host cannot be revoked.
-        await racks.H1.Ctl.RunChecked("access revoke h3");
+        Assert.Contains((await racks.H1.Ctl.Run("access revoke h3")).ExitCode, (int[])[0, 4]); // It may be a voter.
         await Eventually.Holds(() => EncryptionLab.AssertDropped(c3, c1), seconds: 20, racks.H1);
         await Eventually.Holds(() => EncryptionLab.AssertDropped(c3, c2), seconds: 20, racks.H2);
         await EncryptionLab.AssertDropped(c1, c3);
