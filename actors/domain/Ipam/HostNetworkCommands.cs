@@ -128,6 +128,9 @@ public sealed record ReleaseReservation(Stamp Stamp, Ip Address) : HostNetworkCo
 /// </param>
 public sealed record BindNetwork(Stamp Stamp, string Key, bool IsCreator) : HostNetworkCommand(Stamp)
 {
+    /// <inheritdoc cref="NetworkBound.Protection"/>
+    public ValueList<string> Protection { get; init; }
+
     /// <inheritdoc cref="NetworkBound.Pools"/>
     public ImmutableArray<Prefix> Pools { get; init; } = [];
 }

@@ -118,6 +118,10 @@ public sealed record NetworkBound(Stamp Stamp, string Key, bool IsMaker) : HostN
     /// </summary>
     [JsonIgnore]
     public ValueList<Prefix> Pools { get; init; }
+
+    /// <summary>The policy and encryption that the runtime's definition asks for, as <c>KEY=VALUE</c>.</summary>
+    [JsonIgnore]
+    public ValueList<string> Protection { get; init; }
 }
 
 public sealed record NetworkUnbound(Stamp Stamp) : HostNetworkEvent(Stamp);

@@ -345,6 +345,10 @@ public sealed record RuntimeBinding(string Key, bool IsMaker)
     [JsonIgnore]
     public ValueList<string> Replaced { get; init; }
 
+    /// <inheritdoc cref="NetworkBound.Protection"/>
+    [JsonIgnore]
+    public ValueList<string> Protection { get; init; }
+
     /// <inheritdoc cref="NetworkBound.Pools"/>
     [JsonIgnore]
     public ValueList<Prefix> Pools { get; init; }
@@ -358,6 +362,7 @@ public sealed record RuntimeBinding(string Key, bool IsMaker)
         {
             IsRemoved = bound.IsRemoved,
             Pools = bound.Pools,
+            Protection = bound.Protection,
             Replaced =
                 previous is not null && (previous.IsRemoved || bound.IsRemoved)
                     ? [.. previous.Replaced.Append(previous.Key).Where(key => key != bound.Key)]

@@ -7,7 +7,7 @@ namespace IpvlanActors.Runtime.Commands;
 /// <param name="Host">The name of the host that issued them, or null for all.</param>
 public sealed record RevokeIssuedAccessCommand(string? Host) : AdminCommand<IssuedAccessRevoked>(CommandQueue.None)
 {
-    public override Refusal? CheckLimits() => null;
+    public override Refusal? CheckLimits() => InputLimits.CheckLength(("host", Host));
 
     public override async Task<Result<IssuedAccessRevoked>> Handle(CommandContext context)
     {

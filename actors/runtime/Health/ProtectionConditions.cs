@@ -2,7 +2,7 @@ namespace IpvlanActors.Runtime.Health;
 
 /// <summary>
 /// Reports an existing Docker or Podman network that asks for more protection than its ipvland network has. Its
-/// containers still start, so that a deliberate update does not strand them after a reboot.
+/// running containers lack that protection, and no others start.
 /// </summary>
 public static class ProtectionConditions
 {

@@ -76,6 +76,9 @@ public sealed record Adopt(OrphanedLink Link) : INetworkMessage, IRequest<Endpoi
 /// <summary>Records the ID by which a local container runtime, such as Docker, knows the network.</summary>
 public sealed record Bind(NetworkId Network, string Key, bool IsCreator) : AuditedNetworkRequest<Done>(Network)
 {
+    /// <inheritdoc cref="Domain.Ipam.NetworkBound.Protection"/>
+    public ValueList<string> Protection { get; init; }
+
     /// <inheritdoc cref="Domain.Ipam.NetworkBound.Pools"/>
     public ImmutableArray<Prefix> Pools { get; init; } = [];
 

@@ -31,7 +31,9 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
                 + "token or certificate without that restriction."
         );
 
-    public override Refusal? CheckLimits() =>
+    public override Refusal? CheckLimits() => InputLimits.CheckLength(("project", Project)) ?? CheckRequest();
+
+    private Refusal? CheckRequest() =>
         Allow.Concat(Remove).Sum(r => r.Count) is var count and > RuleSet.MaxRules
             ? new(
                 RefusalCodes.RuleInvalid,

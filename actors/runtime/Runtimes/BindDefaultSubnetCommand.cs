@@ -85,7 +85,14 @@ public sealed record BindDefaultSubnetCommand(NetworkRequest Request, NetworkId 
             if (differences.Count == 0)
                 return await Join(id, existing, spec, context);
             if (ProtectionGap.Find(spec.Options, existing) is { } gap && gap.Explains(differences))
-                return gap.ToRefusal(RefusalCodes.NetworkDiffers);
+            {
+                var isOwner =
+                    DockerOrigin.IsFrom(existing, Name!, context.Node.HostName)
+                    || (Project is not null && DockerOrigin.GetProject(existing) == Project);
+                var refusal = isOwner ? await context.SharedNetworks.Protect(id, spec) : gap.ToRefusal(RefusalCodes.NetworkDiffers);
+                return refusal ?? await Join(id, existing, spec, context);
+            }
+
             if (DockerOrigin.IsUpdated(existing) && DockerOrigin.IsFrom(existing, Name!, context.Node.HostName))
                 return RefuseToDiscardUpdate(id, differences);
             if (IsUsedByOwnProject(existing, context.Node.HostName) || HasProjectOnOtherHosts(id, context))
@@ -164,7 +171,7 @@ public sealed record BindDefaultSubnetCommand(NetworkRequest Request, NetworkId 
     private async Task<Result<NetworkReply>> Bind(NetworkId id, NetworkSpec spec, CommandContext context)
     {
         ImmutableArray<Prefix> pools = [.. spec.Subnets.Select(s => s.Prefix)];
-        var refusal = await context.Bindings.Bind(new(id, Key, id == Id) { Pools = pools, ClaimsFirstBlocks = true });
+        var refusal = await context.Bindings.Bind(new(id, Key, id == Id) { Pools = pools, Protection = ProtectionGap.Record(spec.Options), ClaimsFirstBlocks = true });
         return refusal is null ? new NetworkReply(id, context.GetLocalName(id) ?? spec.Name) : refusal;
     }
 

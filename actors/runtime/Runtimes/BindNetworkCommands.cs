@@ -17,6 +17,9 @@ public sealed record BindNetworkCommand(string Network, string Key, bool IsCreat
     /// <summary>Whether containers are likely to follow, so that the host claims its first address blocks.</summary>
     public bool ExpectsContainers { get; init; }
 
+    /// <summary>Stays the same if the options of <see cref="Requested"/> are cleared later.</summary>
+    private ValueList<string> Protection { get; } = ProtectionGap.Record(Requested.Options);
+
     public override Refusal? CheckLimits() =>
         InputLimits.CheckLength(("network", Network), ("runtime network ID", Key));
 
@@ -29,6 +32,7 @@ public sealed record BindNetworkCommand(string Network, string Key, bool IsCreat
         var bind = new Bind(id, Key, IsCreator)
         {
             Pools = pools,
+            Protection = Protection,
             ClaimsFirstBlocks = ExpectsContainers && Requested.UsesClusterIpam,
         };
         if (await context.Bindings.Bind(bind) is { } refused)
@@ -107,7 +111,7 @@ public sealed record RebindNetworkCommand(NetworkRequest Request, string Key)
         var match = context.Bindings.GetRemoved().FirstOrDefault(IsEquivalent);
         if (match is null)
             return new Refusal(RefusalCodes.NetworkUnknown, "no equivalent network is waiting for its removal.");
-        return await context.Bindings.Bind(new(match.Network, Key, IsCreator: false) { Pools = Pools }) is { } refusal
+        return await context.Bindings.Bind(new(match.Network, Key, IsCreator: false) { Pools = Pools, Protection = ProtectionGap.Record(spec.Options) }) is { } refusal
             ? refusal
             : new NetworkReply(match.Network, match.Spec!.Name);
 

@@ -51,7 +51,13 @@ internal sealed class SharedNetworks(CommandContext context)
         if (NetworkEquivalence.FindDifferences(request, requested, existing, parents).ToList() is [_, ..] differences)
         {
             if (ProtectionGap.Find(requested.Options, existing) is { } gap && gap.Explains(differences))
-                return gap.ToRefusal(overlap.Code);
+            {
+                // Docker networks with the same subnets and settings come from one definition.
+                if (attached is null || !NetworkUsers.IsDocker(user) || !DockerOrigin.IsCreatedByDocker(existing))
+                    return gap.ToRefusal(overlap.Code);
+                return await Protect(id, requested) is { } failure ? failure : await Share(id, existing, user);
+            }
+
             return overlap with
             {
                 Text =
@@ -138,6 +144,13 @@ internal sealed class SharedNetworks(CommandContext context)
     /// <returns>The refusal, or null on success.</returns>
     public Task<Refusal?> AddUser(NetworkId id, string user) =>
         RetryOnConflict(id, spec => Update(id, spec, NetworkUsers.Add(user, context.Node.HostName)));
+
+    /// <summary>Adds the protection that the network's own definition now asks for.</summary>
+    /// <returns>The refusal, or null on success.</returns>
+    public Task<Refusal?> Protect(NetworkId id, NetworkSpec requested) =>
+        RetryOnConflict(id, async spec =>
+            ProtectionGap.Find(requested.Options, spec) is { } gap ? await Update(id, spec, gap.Change) : null
+        );
 
     /// <summary>Records that a runtime network has taken the place of earlier ones on this host.</summary>
     /// <param name="wasCreator">Whether one of the earlier ones created the network.</param>

@@ -17,7 +17,9 @@ internal sealed record ClusterNetwork(
 
     public bool IsInternal { get; private init; }
 
-    public bool IsClosed { get; private init; }
+    public required Dictionary<string, string> Options { get; init; }
+
+    public bool IsClosed => Options.GetValueOrDefault("policy") == "closed";
 
     public bool HasDns { get; private init; }
 
@@ -49,7 +51,7 @@ internal sealed record ClusterNetwork(
         {
             HasNat = CniConventions.IsNat(network.ReadObject("options")?.ReadString("nat")),
             IsInternal = network.ReadBoolean("internal"),
-            IsClosed = network.ReadObject("options")?.ReadString("policy") == "closed",
+            Options = PodmanNetwork.ReadDictionary(network, "options"),
             HasDns = BooleanText.Parse(network.ReadObject("options")?.ReadString("dns") ?? "") == true,
             HasOwnMacs = NetworkOptionKeys.HasOwnMacs(name => network.ReadObject("options")?.ReadString(name)),
             UsesDhcp = network.ReadObject("options")?.ReadString("addresses") == "dhcp",

@@ -170,6 +170,7 @@ internal sealed class NetavarkPlugin
     private void Setup(PodmanContainer container, string netns)
     {
         var network = new Lazy<ClusterNetwork>(() => _node.GetNetwork(container.Network, ClusterNetwork.Read));
+        container.CheckProtection(() => network.Value);
         var request = container.ToJoinRequest(netns, () => network.Value);
         try
         {

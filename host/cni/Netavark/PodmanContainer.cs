@@ -1,8 +1,10 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using IpvlanActors.Api;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Nat;
+using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Cni.Netavark;
 
@@ -66,6 +68,17 @@ internal sealed class PodmanContainer
     public bool? UsesLeaseDns => ReadOption(DnsOption) ?? new PodmanOptions(_network).UsesLeaseDns;
 
     public bool OwnsEndpoint(string endpoint) => endpoint.EndsWith("." + _id, StringComparison.Ordinal);
+
+    /// <exception cref="CniException">The network lacks protection that Podman's definition of it asks for.</exception>
+    public void CheckProtection(Func<ClusterNetwork> getNetwork)
+    {
+        var requested = PodmanNetwork.ReadDictionary(_network, "options");
+        if (!requested.ContainsKey("policy") && !requested.ContainsKey("encrypted"))
+            return;
+        var actual = getNetwork().Options.ToImmutableSortedDictionary();
+        if (ProtectionGap.Find(requested.ToImmutableSortedDictionary(), getNetwork().Name, actual) is { } gap)
+            throw new CniException(CniCode.InvalidConfiguration, $"{gap.Description}. {gap.Advice}");
+    }
 
     /// <summary>A network without NAT gets only a port with a host address, which the daemon refuses.</summary>
     private List<string>? SelectPorts(ClusterNetwork network) =>

@@ -140,7 +140,7 @@ internal static class PolicyCommands
         var dryRun = Flags.Switch("--dry-run", "Validate the file and show the changes without making them");
         var verb = new Verb(
             "apply",
-            "Add the rules in a file, in one step",
+            "Add the rules in a file in one step, and then the policy and encryption of its existing networks",
             "ipvlanctl policy apply -f policy.yaml",
             "ipvlanctl policy apply -f policy.yaml --prune --dry-run"
         );
@@ -169,13 +169,14 @@ internal static class PolicyCommands
                 );
             }
 
-            var code = await Send(
-                s,
-                rollout,
-                new(rules, Prune: prunes, DryRun: s.Get(dryRun), Project: document.Project)
+            // The rules come first, so that closing a network interrupts no connection that they allow.
+            var gaps = document.Fields.ContainsKey("networks") ? await FileProtection.Find(s, NetworkFile.Read(bytes)) : [];
+            var request = new PolicyRequest(rules, Prune: prunes, DryRun: s.Get(dryRun), Project: document.Project);
+            var code = await Send(s, rollout, request, isObsolete: note =>
+                gaps.Exists(gap => note.StartsWith($"network {gap.Network} is open", StringComparison.Ordinal))
             );
-            if (code == ExitCode.Success && !s.Json && document.Fields.ContainsKey("networks"))
-                await FileProtectionCheck.Run(s, bytes);
+            foreach (var gap in gaps.TakeWhile(_ => code == ExitCode.Success))
+                code = await gap.Apply(s, rollout, request.DryRun);
             return code;
         });
     }

@@ -26,6 +26,9 @@ internal sealed record FileNetwork(
 
     public string Name => Definition.Name;
 
+    /// <summary>Whether the entry has the key <c>name</c>.</summary>
+    public bool HasName { get; init; }
+
     public bool IsExternal { get; init; }
 
     /// <summary>Why the network is not applied, or null if it is.</summary>

@@ -16,6 +16,7 @@ podNetwork:
   # Default: the subnets that the cluster publishes, and otherwise 10.244.0.0/16.
   subnets: []
   # The options of 'ipvlanctl network create'. Like the subnets, they apply when the network is created.
+  # A stricter 'policy' and 'encrypted: "on"' also apply later.
   options:
     parent: auto
     nat: "on"

@@ -150,6 +150,7 @@ internal sealed class HostNetworkEvents : StreamEvents<HostNetworkEvents, HostNe
                     {
                         IsRemoved = p.IsRemoved,
                         Pools = [.. p.Pools.Select(pool => pool.ToDomain("pools"))],
+                        Protection = [.. p.Protection],
                     },
                 Text = e =>
                     e.IsRemoved

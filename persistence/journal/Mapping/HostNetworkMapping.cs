@@ -63,6 +63,7 @@ internal static partial class HostNetworkMapping
             IsRemoved = proto.IsRemoved,
             Replaced = [.. proto.Replaced],
             Pools = [.. proto.Pools.Select(p => p.ToDomain("pools"))],
+            Protection = [.. proto.Protection],
         };
 
     [MapProperty("CoolingDown", "Resting")]

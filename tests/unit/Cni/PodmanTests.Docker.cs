@@ -42,7 +42,7 @@ public sealed partial class PodmanTests
         var warning = Assert.Single(Findings(), f => f.Code == HealthCodes.NetworkUnprotected);
         Assert.Contains(Fix, warning.Advice, StringComparison.Ordinal);
         _cni.Host.Container("c1");
-        (await Run(Container(created), "setup", "/run/netns/c1")).Result();
+        Assert.Contains(Fix, Error(await Run(Container(created), "setup", "/run/netns/c1")), StringComparison.Ordinal);
     }
 
     [Fact]

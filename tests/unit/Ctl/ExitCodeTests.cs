@@ -186,8 +186,8 @@ public class ExitCodeTests
     [InlineData(
         "",
         "missing command. Available commands: status, network, endpoint, policy, apply, doctor, trace, whois, "
-            + "events, top, support-bundle, cluster, access, route, bgp, docker, journal, reload, uninstall, version, "
-            + "completions",
+            + "events, top, support-bundle, cluster, access, route, bgp, docker, journal, page, reload, uninstall, "
+            + "version, completions",
         "ipvlanctl"
     )]
     [InlineData("netwrok ls", "unknown command: netwrok; did you mean ipvlanctl network?", "ipvlanctl")]

@@ -287,7 +287,7 @@ public sealed class ComposeLifeCycleTests : MergeScenario
     }
 
     [Fact]
-    public async Task Opened_network_is_reported_while_Docker_has_it_and_refused_with_the_fix_after_down()
+    public async Task Opened_network_starts_no_container_until_its_own_definition_closes_it_again()
     {
         const string Options = "policy=closed encrypted=on";
         await StartCluster(H1);
@@ -311,15 +311,19 @@ public sealed class ComposeLifeCycleTests : MergeScenario
 
             Assert.True(reconciler.IsDue);
             Assert.Contains(fix, Assert.Single(await GetAdvice(reconciler)), StringComparison.Ordinal);
-            Assert.Equal(id, await compose.Run(docker));
+            await AssertRefused(compose.Run(docker), fix);
 
             await compose.Down();
             Assert.True(reconciler.IsDue);
-            await AssertRefused(compose.Up(file), fix);
-            await compose.Down();
+            if (file.Name == "named") // It only refers to the network.
+            {
+                await AssertRefused(compose.Up(file), fix);
+                await compose.Down();
+                await SetProtection(id, "closed", "on");
+            }
 
-            await SetProtection(id, "closed", "on");
             Assert.Equal(id, await compose.Up(file));
+            Assert.True(H1.View.Networks[id].Spec is { IsEncrypted: true } spec && spec.Options["policy"] == "closed");
             Assert.Empty(await GetAdvice(reconciler));
             await compose.Down();
         }

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Policy;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Policy;
@@ -74,24 +75,26 @@ public sealed partial class PolicyNodeTests
     }
 
     [Theory]
-    [InlineData("shop")]
-    [InlineData("store_shop")]
-    public async Task Policy_apply_notes_a_network_that_is_open_although_its_file_closes_it(string name)
+    [InlineData("store_shop", "", "closed")]
+    [InlineData("shop", "name: shop, ", "closed")]
+    [InlineData("shop", "", "open")] // Compose calls the file's network store_shop.
+    public async Task Policy_apply_closes_the_network_that_its_file_closes(string name, string key, string expected)
     {
-        const string Compose = """
+        var compose = $$"""
             name: store
-            services: {web: {image: nginx, networks: [shop]}}
-            networks: {shop: {driver: ipvland, driver_opts: {parent: eth0, policy: closed}}}
+            services: {web: {image: nginx, networks: [shop]} }
+            networks: {shop: { {{key}}driver: ipvland, driver_opts: {parent: eth0, policy: closed} } }
             x-allow: []
             """;
         await Create(name, "open");
+        await Apply("policy apply --dry-run", compose);
+        Assert.Equal("open", PolicyOption.GetValue(Node.View.Networks.Values.Single().Spec));
 
-        var result = await Apply("policy apply", Compose);
+        var result = await Apply("policy apply", compose);
 
         Assert.Equal(0, result.Code);
-        Assert.Contains($"'ipvlanctl network update -o policy=closed {name}'", result.Error, StringComparison.Ordinal);
-        await Run($"network update -o policy=closed {name}");
-        Assert.Equal("", (await Apply("policy apply", Compose)).Error);
+        Assert.Contains("policy=closed", result.Error, StringComparison.Ordinal);
+        Assert.Equal(expected, PolicyOption.GetValue(Node.View.Networks.Values.Single().Spec));
     }
 
     [Fact]
@@ -125,7 +128,7 @@ public sealed partial class PolicyNodeTests
             """,
             result.Out
         );
-        Assert.Matches("closed network vault.*\n.*matches shop/db.*\n.*network typo does not exist", result.Error);
+        Assert.Matches("does not open vault.*\n.*matches shop/db.*\n.*network typo does not exist", result.Error);
         Assert.Equal(result.Error, (await Apply("apply --dry-run", Compose)).Error);
 
         // The rules are added before the file's own networks exist.
@@ -209,7 +212,7 @@ public sealed partial class PolicyNodeTests
         await _api.Restart();
         await Node.WaitUntilConsistent();
 
-        Assert.Equal(file.Split('\n').Order(), (await Run("policy export")).Out.Split('\n').Order());
+        Assert.Equal(file.Split('\n').Order(), (await Run("policy export")).Out.Split('\n')[1..].Order());
         Assert.Contains("limits are 5000 and 750000", (await Run("policy allow a b")).Error, StringComparison.Ordinal);
     }
 }

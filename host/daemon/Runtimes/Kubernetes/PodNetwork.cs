@@ -83,6 +83,8 @@ internal sealed class PodNetwork(EnrolmentService enrolment, KubernetesApi api, 
                 ?? $"the network {Name} has not been created yet: {enrolment.ClusterProblem}";
         }
 
+        if (ProtectionGap.Find(Settings.PodOptions, Spec) is { } gap)
+            return $"{gap.Description} as the chart's values specify.";
         if (FindEncryptionProblem() is { } encryption)
             return encryption;
         var check = await enrolment.Ask(new CheckNetworkCommand(Name, null));
@@ -107,11 +109,20 @@ internal sealed class PodNetwork(EnrolmentService enrolment, KubernetesApi api, 
         var isActive = IsUsed == true && enrolment is { IsRegistered: true, Models.Hold: null };
         if (isActive && Spec is null)
             await Create(stop);
+        else if (isActive && ProtectionGap.Find(Settings.PodOptions, Spec!) is { } gap)
+            await Protect(gap, stop);
         enrolment.Node.Writers.CreationFailures.Current = [];
         ParentProblem = FindParentProblem();
         var mismatch = Spec is { HasNat: true } spec ? PodSubnets.FindMismatch(spec, _nodeBlocks) : null;
         var condition = ParentProblem ?? FindWarning() ?? mismatch;
         enrolment.Models.Reported.Set(HealthCodes.PodNetwork, condition is null ? [] : [condition]);
+    }
+
+    private async Task Protect(ProtectionGap gap, CancellationToken stop)
+    {
+        var refusal = (await enrolment.Ask(new UpdateNetworkCommand(Name, gap.Change)).WaitAsync(stop)).Refusal;
+        if (refusal is not null && ProtectionGap.Find(Settings.PodOptions, Spec!) is not null)
+            throw new InvalidOperationException($"{gap.Description} as the chart's values specify: {refusal.Text}");
     }
 
     private async Task ReadNodeBlocks(CancellationToken stop)
