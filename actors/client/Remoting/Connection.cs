@@ -167,7 +167,7 @@ internal sealed class Connection(
         return new(LocalAddress.Protocol, origin.System, origin.Host, (int)origin.Port);
     }
 
-    /// <summary>Runs for every frame, because a certificate can expire, be revoked or lose its CA at any time.</summary>
+    /// <summary>Runs for every frame, because a certificate can expire, be revoked or lose its CA.</summary>
     private bool CheckCertificate()
     {
         if (certificate is null)

@@ -5,8 +5,8 @@ using IpvlanActors.Domain.ServiceAddresses;
 namespace IpvlanActors.Domain.Endpoints;
 
 /// <summary>
-/// Lists the labels that rules and service addresses name, as <c>KEY=VALUE</c>. A runtime's other labels may be secrets,
-/// so they are neither journaled nor sent to other hosts.
+/// Lists the labels that rules and service addresses name, as <c>KEY=VALUE</c>. A runtime's other labels may be
+/// secrets, so they are neither journaled nor sent to other hosts.
 /// </summary>
 public static class NeededLabels
 {

@@ -84,7 +84,9 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
                         + $"{bound.Key[..Math.Min(bound.Key.Length, 12)]} on this host. Use that network, or remove it "
                         + "first with 'docker network rm'."
                 ),
-            (BindNetwork c, _) => Accept(new NetworkBound(c.Stamp, c.Key, c.IsCreator) { Pools = c.Pools, Protection = c.Protection }),
+            (BindNetwork c, _) => Accept(
+                new NetworkBound(c.Stamp, c.Key, c.IsCreator) { Pools = c.Pools, Protection = c.Protection }
+            ),
             (UnbindNetwork, { Binding: null }) => Accept(),
             (UnbindNetwork { IsDeferred: true }, { Binding.IsRemoved: true }) => Accept(),
             (UnbindNetwork { IsDeferred: true } c, { Binding: { } bound }) => Accept(
@@ -92,7 +94,11 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             ),
             (UnbindNetwork c, _) => Accept(new NetworkUnbound(c.Stamp)),
             (ConfirmBinding c, { Binding: { IsRemoved: false } bound }) when bound.IsMaker || bound.IsPending => Accept(
-                new NetworkBound(c.Stamp, bound.Key, IsMaker: false) { Pools = bound.Pools, Protection = bound.Protection }
+                new NetworkBound(c.Stamp, bound.Key, IsMaker: false)
+                {
+                    Pools = bound.Pools,
+                    Protection = bound.Protection,
+                }
             ),
             (ConfirmBinding, _) => Accept(),
 

@@ -72,8 +72,8 @@ public static class PortRules
         {
             return new(
                 RefusalCodes.PortInvalid,
-                $"cannot limit port {bound} to that address: network {network.Name} does not use NAT, so other machines "
-                    + "reach every port of the container. Remove the address, or close the network with "
+                $"cannot limit port {bound} to that address: network {network.Name} does not use NAT, so other "
+                    + "machines reach every port of the container. Remove the address, or close the network with "
                     + $"'ipvlanctl network update -o policy=closed {network.Name}'."
             );
         }

@@ -31,10 +31,15 @@ public sealed class ProtectionGap
         Options.ToImmutableSortedDictionary(o => o.Key, o => o.GetValue(_requested), StringComparer.Ordinal);
 
     /// <summary>The update that closes the gap.</summary>
-    public NetworkChange Change => new() { Add = new() { Name = "", Options = Missing } };
+    public NetworkChange Change =>
+        new()
+        {
+            Add = new() { Name = "", Options = Missing },
+        };
 
     /// <summary>One text per option, such as "has policy=open, not policy=closed".</summary>
-    public IEnumerable<string> Differences => Options.Select(o => $"has {o.Format(_actual)}, not {o.Format(_requested)}");
+    public IEnumerable<string> Differences =>
+        Options.Select(o => $"has {o.Format(_actual)}, not {o.Format(_requested)}");
 
     public string Description => $"network {_network} {string.Join(", and ", Differences)}";
 
@@ -56,7 +61,9 @@ public sealed class ProtectionGap
         requested.IsEmpty
             ? null
             : Find(
-                requested.Select(text => text.Split('=')).ToImmutableSortedDictionary(o => o[0], o => o[^1], StringComparer.Ordinal),
+                requested
+                    .Select(text => text.Split('='))
+                    .ToImmutableSortedDictionary(o => o[0], o => o[^1], StringComparer.Ordinal),
                 network
             );
 

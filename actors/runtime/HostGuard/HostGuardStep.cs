@@ -3,7 +3,7 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.HostGuard;
 
-/// <summary>Keeps the table of <see cref="DesiredHostGuard"/> in step with the networks that have been used.</summary>
+/// <summary>Keeps the table of <see cref="DesiredHostGuard"/> in step with the host's networks.</summary>
 public sealed class HostGuardStep(NodeContext node, NetlinkWorkerPool netlink) : ReconcilerStep
 {
     private ValueList<Prefix> _subnets;
@@ -20,24 +20,11 @@ public sealed class HostGuardStep(NodeContext node, NetlinkWorkerPool netlink) :
             plan.Add(new DesiredHostGuard(guard), []);
     }
 
-    /// <summary>A new network needs no run, because its first join adds it.</summary>
-    public override bool NeedsRun(NetworkSpec spec) => spec.Subnets.Any(s => _subnets.Contains(s.Prefix));
-
-    /// <summary>A kernel without nftables still connects containers. The next run reports its failure.</summary>
-    public override async Task<KernelFault?> Prepare(EndpointId endpoint)
+    public override IEnumerable<KernelOp> GetNetworkOps(NetworkSpec spec)
     {
-        var view = node.View.Current;
-        if (
-            view.Endpoints.GetValueOrDefault(endpoint) is { } state
-            && view.Networks.GetValueOrDefault(state.Network)?.Spec is { } spec
-            && DesiredHostGuard.IsGuarded(spec)
-            && !spec.Subnets.All(s => _subnets.Contains(s.Prefix))
-        )
-        {
-            netlink.WatchTables();
-            await netlink.Apply([new SetHostGuard(_subnets = DesiredHostGuard.GetSubnets(view))]);
-        }
-
-        return null;
+        if (!DesiredHostGuard.IsGuarded(spec))
+            return [];
+        netlink.WatchTables();
+        return [new SetHostGuard(_subnets = DesiredHostGuard.GetSubnets(node.View.Current))];
     }
 }

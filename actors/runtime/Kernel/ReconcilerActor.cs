@@ -244,7 +244,14 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
             _echo.RecordRouteChange(HostCount);
         if (network.OwnsParent)
             _echo.RecordParentChange();
-        return request.DetachedState is null ? _attached[request.Network] = TryCreate(network) : TryDelete(network);
+        ImmutableArray<KernelOp> ofFeatures = [.. _steps.All.SelectMany(step => step.GetNetworkOps(spec))];
+        return request.DetachedState is null ? _attached[request.Network] = Then(TryCreate) : Then(TryDelete);
+
+        async Task<bool> Then(Func<HostNetworkState, Task<bool>> change)
+        {
+            var features = ofFeatures.IsEmpty ? Task.FromResult(true) : TryApply(ofFeatures);
+            return await change(network) & await features;
+        }
     }
 
     /// <summary>Whether ipvland created the parent link, for this network or to replace a deleted VLAN.</summary>

@@ -21,6 +21,9 @@ public abstract class ReconcilerStep
     /// <summary>Returns whether attaching or detaching the network takes a full run.</summary>
     public virtual bool NeedsRun(NetworkSpec spec) => false;
 
+    /// <summary>Returns the feature's part of attaching or detaching the network without a run.</summary>
+    public virtual IEnumerable<KernelOp> GetNetworkOps(NetworkSpec spec) => [];
+
     /// <summary>Returns the MTU for the routes of a link that has no configured one, or 0.</summary>
     public virtual int GetRouteMtu(HostNetworkState? network, ObservedKernel observed) => 0;
 

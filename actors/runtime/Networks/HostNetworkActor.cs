@@ -550,7 +550,11 @@ internal sealed class HostNetworkActor
     private async ActorTask<Refusal?> Bind(Bind bind)
     {
         var refusal = await Execute(
-            new BindNetwork(_node.Now(bind.Caller), bind.Key, bind.IsCreator) { Pools = bind.Pools, Protection = bind.Protection }
+            new BindNetwork(_node.Now(bind.Caller), bind.Key, bind.IsCreator)
+            {
+                Pools = bind.Pools,
+                Protection = bind.Protection,
+            }
         );
         _node.CrashPoint("network-bind.journaled");
         if (refusal is null && bind.ClaimsFirstBlocks && PendingState.IsAttached)

@@ -16,7 +16,7 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
 {
     private const int MaxRefusals = 100;
 
-    /// <summary>Whether to remove the project's rules, or else all rules, that are not in <see cref="Allow"/>.</summary>
+    /// <summary>Whether to remove the project's rules, or else all, that are not in <see cref="Allow"/>.</summary>
     public bool Prunes { get; init; }
 
     /// <summary>The project whose file lists <see cref="Allow"/>, or null.</summary>

@@ -89,7 +89,9 @@ public sealed record BindDefaultSubnetCommand(NetworkRequest Request, NetworkId 
                 var isOwner =
                     DockerOrigin.IsFrom(existing, Name!, context.Node.HostName)
                     || (Project is not null && DockerOrigin.GetProject(existing) == Project);
-                var refusal = isOwner ? await context.SharedNetworks.Protect(id, spec) : gap.ToRefusal(RefusalCodes.NetworkDiffers);
+                var refusal = isOwner
+                    ? await context.SharedNetworks.Protect(id, spec)
+                    : gap.ToRefusal(RefusalCodes.NetworkDiffers);
                 return refusal ?? await Join(id, existing, spec, context);
             }
 
@@ -171,7 +173,14 @@ public sealed record BindDefaultSubnetCommand(NetworkRequest Request, NetworkId 
     private async Task<Result<NetworkReply>> Bind(NetworkId id, NetworkSpec spec, CommandContext context)
     {
         ImmutableArray<Prefix> pools = [.. spec.Subnets.Select(s => s.Prefix)];
-        var refusal = await context.Bindings.Bind(new(id, Key, id == Id) { Pools = pools, Protection = ProtectionGap.Record(spec.Options), ClaimsFirstBlocks = true });
+        var refusal = await context.Bindings.Bind(
+            new(id, Key, id == Id)
+            {
+                Pools = pools,
+                Protection = ProtectionGap.Record(spec.Options),
+                ClaimsFirstBlocks = true,
+            }
+        );
         return refusal is null ? new NetworkReply(id, context.GetLocalName(id) ?? spec.Name) : refusal;
     }
 

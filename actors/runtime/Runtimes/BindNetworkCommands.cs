@@ -111,7 +111,15 @@ public sealed record RebindNetworkCommand(NetworkRequest Request, string Key)
         var match = context.Bindings.GetRemoved().FirstOrDefault(IsEquivalent);
         if (match is null)
             return new Refusal(RefusalCodes.NetworkUnknown, "no equivalent network is waiting for its removal.");
-        return await context.Bindings.Bind(new(match.Network, Key, IsCreator: false) { Pools = Pools, Protection = ProtectionGap.Record(spec.Options) }) is { } refusal
+        return
+            await context.Bindings.Bind(
+                new(match.Network, Key, IsCreator: false)
+                {
+                    Pools = Pools,
+                    Protection = ProtectionGap.Record(spec.Options),
+                }
+            )
+                is { } refusal
             ? refusal
             : new NetworkReply(match.Network, match.Spec!.Name);
 

@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.HostGuard;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.ServiceAddresses;
@@ -15,7 +16,13 @@ namespace IpvlanActors.Testing.Internal;
 /// <remarks>
 /// See FakeKernel.Setup.cs for test setup, FakeKernel.Rules.cs for validation and FakeKernel.Text.cs for rendering.
 /// </remarks>
-public sealed partial class FakeKernel : IKernel, INatKernel, IEncryptionKernel, IServiceKernel, IDhcpKernel
+public sealed partial class FakeKernel
+    : IKernel,
+        INatKernel,
+        IEncryptionKernel,
+        IServiceKernel,
+        IDhcpKernel,
+        IHostGuardKernel
 {
     public const string BootId = "11111111-2222-3333-4444-555555555555";
 
@@ -257,6 +264,7 @@ public sealed partial class FakeKernel : IKernel, INatKernel, IEncryptionKernel,
             SetGatewayNeighbour o => Set(o),
             DeleteGatewayNeighbour o => Delete(o),
             SetNat o => Set(o),
+            SetHostGuard o => Set(o),
             DeleteConnections o => Delete(o),
             SetServiceBinding o => Set(o),
             SetServiceRedirect o => Set(o),

@@ -15,6 +15,7 @@ using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Dhcp;
 using IpvlanActors.Runtime.Encryption;
+using IpvlanActors.Runtime.HostGuard;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Macvlan;
@@ -102,6 +103,7 @@ public class SimulatedHost(string name, string address, int port, params int[] s
     public static ImmutableArray<NodeFeature> CreateFeatures(FakeKernel kernel, IFilterTables filters) =>
         [
             new() { Step = c => new NatStep(c.Node, c.Netlink) },
+            new() { Step = c => new HostGuardStep(c.Node, c.Netlink) },
             new()
             {
                 Step = c => new ServiceAddressStep(c.Node, c.Netlink),

@@ -127,8 +127,8 @@ internal static class AccessCommands
                 return !result.HadCaKey
                     ? printed
                     : session.ReportError(
-                        $"{name} had the CA key, so it can still create certificates. Run 'ipvlanctl cluster ca rotate' "
-                            + "on the registry host.",
+                        $"{name} had the CA key, so it can still create certificates. Run "
+                            + "'ipvlanctl cluster ca rotate' on the registry host.",
                         RefusalCodes.ChangeIncomplete,
                         ExitCode.NotInForce
                     );

@@ -34,7 +34,8 @@ internal sealed record FileProtection(string Network, ProtectionGap Gap, bool Is
                 && ProtectionGap.Find(FileNetwork.ToRequest(network.Definition).Options, spec) is { } gap
             )
             {
-                var owner = spec.Labels.GetValueOrDefault(DesiredNetworks.ProjectLabel) ?? DockerOrigin.GetProject(spec);
+                var owner = spec.Labels.GetValueOrDefault(DesiredNetworks.ProjectLabel)
+                    ?? DockerOrigin.GetProject(spec);
                 found.Add(new(name, gap, isMeant && (owner is null || file.Project is null || owner == file.Project)));
             }
         }

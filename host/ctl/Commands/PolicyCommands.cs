@@ -165,12 +165,14 @@ internal static class PolicyCommands
             {
                 s.WriteNote(
                     "--prune removes nothing, because the file names no project. Add a top-level 'name' of letters and "
-                        + $"digits, or '{ComposeDocument.CompleteKey}: true' if the file lists all rules of the cluster."
+                        + $"digits, or '{ComposeDocument.CompleteKey}: true' if it lists all rules of the cluster."
                 );
             }
 
             // The rules come first, so that closing a network interrupts no connection that they allow.
-            var gaps = document.Fields.ContainsKey("networks") ? await FileProtection.Find(s, NetworkFile.Read(bytes)) : [];
+            var gaps = document.Fields.ContainsKey("networks")
+                ? await FileProtection.Find(s, NetworkFile.Read(bytes))
+                : [];
             var request = new PolicyRequest(rules, Prune: prunes, DryRun: s.Get(dryRun), Project: document.Project);
             var code = await Send(s, rollout, request, isObsolete: note =>
                 gaps.Exists(gap => note.StartsWith($"network {gap.Network} is open", StringComparison.Ordinal))

@@ -113,8 +113,11 @@ internal sealed class ComposeNetworkReader
         {
             Ipv6 = ipv6 ?? false,
         };
-        return new(entry.Line, definition, _mentions) { HasName = Get("name") is not null,
- LacksDriver = Get("driver") is null };
+        return new(entry.Line, definition, _mentions)
+        {
+            HasName = Get("name") is not null,
+            LacksDriver = Get("driver") is null,
+        };
 
         YamlEntry? Get(string key) => fields.GetValueOrDefault(key);
     }

@@ -151,7 +151,7 @@ internal sealed class CredentialIssuer(EnrolmentService enrolment)
             // Otherwise a host could obtain a profile that is not recorded as its own.
             return new Refusal(
                 RefusalCodes.CredentialUnknown,
-                $"the cluster lists no profile {request.Name} with this key. Run 'ipvlanctl access issue {request.Name}'."
+                $"the cluster lists no profile {request.Name} with this key. Run 'ipvlanctl access issue'."
             );
         }
 

@@ -61,7 +61,14 @@ public static class SuccessorJournal
             if (network.OwnsParent)
                 yield return (stream, new ParentLinkCreated(now, parent));
             if (network.Binding is { } binding)
-                yield return (stream, new NetworkBound(now, binding.Key, binding.IsMaker) { Pools = binding.Pools, Protection = binding.Protection });
+                yield return (
+                    stream,
+                    new NetworkBound(now, binding.Key, binding.IsMaker)
+                    {
+                        Pools = binding.Pools,
+                        Protection = binding.Protection,
+                    }
+                );
         }
     }
 }

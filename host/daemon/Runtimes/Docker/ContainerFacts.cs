@@ -35,7 +35,7 @@ internal static class ContainerFacts
             : Signals.GetValueOrDefault(text is ['S', 'I', 'G', .. var name] ? name : text, TerminateSignal);
     }
 
-    /// <summary>Returns those of the needed labels that a container has, and has not inherited from its image.</summary>
+    /// <summary>Returns the needed labels that a container has, and has not inherited from its image.</summary>
     /// <param name="recorded">The labels that have been checked before, possibly while a deleted image existed.</param>
     public static async Task<ValueList<string>> SelectLabels(
         DockerApi api,
