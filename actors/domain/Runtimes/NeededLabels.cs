@@ -1,8 +1,9 @@
 using System.Runtime.CompilerServices;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.ServiceAddresses;
 
-namespace IpvlanActors.Domain.Endpoints;
+namespace IpvlanActors.Domain.Runtimes;
 
 /// <summary>
 /// Lists the labels that rules and service addresses name, as <c>KEY=VALUE</c>. A runtime's other labels may be
