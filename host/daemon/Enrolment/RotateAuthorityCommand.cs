@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography.X509Certificates;
 using IpvlanActors.Domain.Enrolment;
-using IpvlanActors.Runtime.Commands;
 
 namespace IpvlanActors.Daemon.Enrolment;
 

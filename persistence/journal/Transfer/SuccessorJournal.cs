@@ -61,6 +61,7 @@ public static class SuccessorJournal
             if (network.OwnsParent)
                 yield return (stream, new ParentLinkCreated(now, parent));
             if (network.Binding is { } binding)
+            {
                 yield return (
                     stream,
                     new NetworkBound(now, binding.Key, binding.IsMaker)
@@ -69,6 +70,7 @@ public static class SuccessorJournal
                         Protection = binding.Protection,
                     }
                 );
+            }
         }
     }
 }

@@ -41,11 +41,13 @@ public sealed class ExpulsionTests : EnrolmentTestBase
         (await other.Ctl.Journal($"restore {folder}/before.tar")).EnsureSuccess();
         await other.Daemon.Start();
         foreach (var host in new[] { registry, other })
+        {
             Assert.DoesNotContain(
                 previous,
                 await File.ReadAllTextAsync(GetPath(host, "ca.pem")),
                 StringComparison.Ordinal
             );
+        }
         await other.WaitForOutput("status", "2 of 3 hosts reachable, registry on h.", 60);
 
         async Task<bool> Works(string profile) =>
