@@ -273,17 +273,20 @@ public sealed class ComposeLifeCycleTests : MergeScenario
     }
 
     [Fact]
-    public async Task Closed_definition_is_refused_instead_of_splitting_an_open_network_of_its_name()
+    public async Task Closed_definition_closes_the_open_network_of_its_project_and_is_refused_for_another()
     {
         await StartCluster(H1, H2);
         await using var first = await ComposeHost.Start(H1);
         await using var second = await ComposeHost.Start(H2);
         var id = await first.Up(new("store"));
         await Eventually.True(() => H2.View.Networks.ContainsKey(id), "the network is attached");
+        var closed = new ComposeNetwork("store", Options: "policy=closed");
 
-        await AssertRefused(second.Up(new("store", Options: "policy=closed")), "update -o policy=closed store'");
+        await AssertRefused(second.Up(closed with { Project = "other" }), "update -o policy=closed store'");
+        await second.Down();
+        Assert.Equal(id, await second.Up(closed));
 
-        Assert.Equal([id], H2.View.Networks.Keys);
+        Assert.Equal("closed", Assert.Single(H2.View.Networks.Values).Spec!.Options["policy"]);
     }
 
     [Fact]
@@ -396,7 +399,9 @@ public sealed class ComposeLifeCycleTests : MergeScenario
         Assert.Equal(id, await second.Up(file));
 
         await second.Down();
-        await AssertRefused(second.Create(file with { Options = "policy=audit" }), "network update -o policy=audit ");
+        Assert.Equal(id, await second.Up(file with { Options = "policy=audit" }));
+        Assert.Equal("audit", H2.View.Networks[id].Spec!.Options["policy"]);
+        await second.Down();
         await first.Down();
         await PublishName(null);
         await AssertRefused(first.Create(file with { Options = "mtu=1200" }), "overlaps network app_back,");
