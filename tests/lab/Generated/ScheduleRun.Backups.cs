@@ -56,7 +56,7 @@ internal sealed partial class ScheduleRun
 
     private async Task RecordCheckpoint() => _checkpoints.Add((DateTimeOffset.UtcNow, await ReadListing()));
 
-    /// <summary>Omits the labels, because <c>apply</c> adds one to the networks that it creates.</summary>
+    /// <summary>Omits the labels, in which the runtimes record their use of a network.</summary>
     private async Task<SortedDictionary<string, string>> ReadListing()
     {
         var listing = new SortedDictionary<string, string>(StringComparer.Ordinal);

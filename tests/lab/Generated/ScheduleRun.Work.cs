@@ -94,7 +94,26 @@ internal sealed partial class ScheduleRun
             network.Options[option] = value;
         if (option == "host_access" && value == "off")
             _model.Machines.ForEach(m => m.Addresses.RemoveAll(a => a.Network == network.Name));
+        if (result.ExitCode == Support.Ctl.Success && IsUndisturbed && !_conditions.HasOldHosts)
+            await ApplyFilesThatAllowNothing(host, network);
         return Describe(result);
+    }
+
+    /// <summary>
+    /// Prunes with a definition that omits the network's protection, and with another project's rules. The model stays
+    /// the same, so the checks that follow fail if either opens a flow or removes anything.
+    /// </summary>
+    private async Task ApplyFilesThatAllowNothing(FaultyHost host, NetworkPlan network)
+    {
+        var file = $"{host.Daemon.Data}.apply.yaml";
+        var definition = await host.Ctl.RunChecked($"network export {network.Name}");
+        await File.WriteAllLinesAsync(
+            file,
+            definition.Split('\n').Where(line => line.Trim().Split(':')[0] is not ("policy" or "encrypted"))
+        );
+        await RunCommand(host, $"apply --prune -f {file}");
+        await File.WriteAllTextAsync(file, "{name: other, allow: []}");
+        await RunCommand(host, $"policy apply --prune -f {file}");
     }
 
     private async Task<string> RemoveNetwork(FaultyHost host, Random random)
