@@ -50,9 +50,11 @@ public sealed class ExpulsionTests : EnrolmentTestBase
         }
         await other.WaitForOutput("status", "2 of 3 hosts reachable, registry on h.", 60);
 
-        async Task<bool> Works(string profile) =>
-            (
-                await registry.Namespace.Run(registry.Ctl.Program, "--profile", $"{folder}/{profile}", "network", "ls")
-            ).ExitCode == 0;
+        // The revoked host itself no longer hears of revocations.
+        async Task<bool> Works(string profile)
+        {
+            var arguments = $"--profile {folder}/{profile} --contact {registry.Address}:4053 network ls".Split(' ');
+            return (await registry.Namespace.Run([registry.Ctl.Program, .. arguments])).ExitCode == 0;
+        }
     }
 }
