@@ -34,7 +34,9 @@ public sealed class DesiredFilters(PolicyCompiler compiler)
         {
             AuditsSources = !IsGuarded(network, view, FilterVerdict.Deny),
             Gateways = [.. AddressScopes.GetGateways(spec)],
-            DirectSubnets = [.. GetDirectNetworks(spec).SelectMany(n => n.Subnets, (_, subnet) => subnet.Prefix)],
+            DirectSubnets = spec is { HasNat: true, LinkType.IsPrivate: false }
+                ? [.. spec.Subnets.Select(s => s.Prefix)]
+                : [],
         };
         return (
             new(endpoint.Network, endpoint.Endpoint, sandbox, filter)
@@ -74,18 +76,6 @@ public sealed class DesiredFilters(PolicyCompiler compiler)
 
     /// <summary>Returns whether the host's hooks see both directions of the network's outbound connections.</summary>
     public static bool PassesHost(NetworkSpec spec) => spec.Mode == IpvlanMode.L3S || spec.HasNat;
-
-    /// <summary>
-    /// Returns the networks towards which a container behind its host checks its own packets. In L3S mode, the receiver
-    /// does that for it, but cannot tell whether a rule names a closed sender in another network.
-    /// </summary>
-    private IEnumerable<NetworkSpec> GetDirectNetworks(NetworkSpec spec) =>
-        spec.HasNat ? (spec.LinkType.IsPrivate ? [] : [spec])
-        : PassesHost(spec) && PolicyNetworks.GetVerdict(spec) == FilterVerdict.Deny
-            ? compiler.Input.Networks.All.Values.Where(n =>
-                n is { Mode: IpvlanMode.L3S, HasNat: false } && n.Name != spec.Name
-            )
-        : [];
 
     private EndpointFilter? ForMasqueraded(DirectoryEntry endpoint) =>
         compiler.Compile(endpoint, FilterPlace.Masquerade) is var filter
