@@ -176,7 +176,11 @@ internal sealed class Connection(
         {
             // The peer reconnects, and the handshake then decides whether its certificate is still trusted.
             if (!_authorities!.All(current.Contains))
+            {
+                Abort();
                 return false;
+            }
+
             _authorities = current;
         }
 

@@ -34,6 +34,9 @@ public sealed class ExpulsionTests : EnrolmentTestBase
         Assert.Contains("access renew ops", rotated, StringComparison.Ordinal);
         Assert.DoesNotContain("spare", rotated, StringComparison.Ordinal);
         Assert.False(await Works("ops"));
+        await other.Ctl.RunChecked("policy allow a b");
+        Assert.Contains("a b", await registry.Ctl.RunChecked("policy ls --format json"), StringComparison.Ordinal);
+        Assert.DoesNotMatch($"member {registry.Name} .* is unreachable", other.Daemon.Log);
         await other.Ctl.RunChecked($"access renew ops --out {folder}/renewed");
         Assert.True(await Works("renewed"));
         await other.WaitForOutput("cluster ca status", $"CA key: +.*{other.Name}", 30);
