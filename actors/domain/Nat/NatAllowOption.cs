@@ -31,7 +31,8 @@ public static class NatAllowOption
         {
             null => "does not exist",
             { Name: var own } when own != name =>
-                $"has that name only in Docker. Use {Key}={own} or its subnet, or create it with -o network={name}",
+                $"has that name only in Docker. Use {Key}={own} until it is re-created, or create it again with "
+                    + $"'name: {name}' in Compose or -o network={name}",
             { Internal: true } => "is internal",
             { Subnets.IsEmpty: true } => "has no fixed subnet",
             _ => null,

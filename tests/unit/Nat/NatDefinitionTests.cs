@@ -77,8 +77,8 @@ public sealed class NatDefinitionTests
         Assert.Equal(
             [
                 "blgo, which does not exist",
-                "wiki, which has that name only in Docker. Use nat_allow=docker-222222222222 or its subnet, or "
-                    + "create it with -o network=wiki",
+                "wiki, which has that name only in Docker. Use nat_allow=docker-222222222222 until it is re-created, "
+                    + "or create it again with 'name: wiki' in Compose or -o network=wiki",
             ],
             NatAllowOption.FindIneffectiveNames(shop, known).Select(text => text.Split("for network ")[1])
         );

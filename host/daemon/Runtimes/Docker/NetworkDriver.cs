@@ -320,7 +320,14 @@ internal sealed class NetworkDriver(
 
         var state = models.View.Current.Networks[network];
         if (ProtectionGap.Find(state.Binding!.Protection, state.Spec!) is { } gap)
-            throw new RefusedException(new(gap.ToRefusal(RefusalCodes.NetworkDiffers)));
+        {
+            throw Refuse(
+                RefusalCodes.NetworkDiffers,
+                $"{gap.Description}. {gap.Advice} Docker keeps the previous definition until its network is created "
+                    + "again, as after 'docker compose down'."
+            );
+        }
+
         var (hasNat, usesDhcp) = (state.Spec!.HasNat, state.Spec.UsesDhcp);
         var given = call.Interface?.MacAddress is { Length: > 0 } own ? own : null;
         var mac = given ?? (call.Options?.GetValueOrDefault(MacKey).ToString() is { Length: > 0 } text ? text : null);
