@@ -14,17 +14,16 @@ using Microsoft.Build.Utilities;
 /// jumps to the method's first instruction. UnixNativeCodeManager::TrailingEpilogueInstructionsCount is documented to
 /// treat a jump out of the method or to its start as an epilogue, but tests "target &lt; start" instead of "&lt;=". The
 /// runtime then assumes that the frame still exists, overwrites the wrong stack slot and leaves the callers' references
-/// stale. This causes null references, wrong values or crashes much later, in unrelated code. .NET 11.0.0 has the same
-/// bug with a different byte sequence.
+/// stale. This causes null references, wrong values or crashes much later, in unrelated code.
 /// </remarks>
 public class CorrectRuntime : Task
 {
-    // The faulty x64 code, which tests whether a jump target (rbx) is inside the method: cmp rbx, [rbp-60h] (method
-    // start); jb; cmp rbx, [rbp-58h] (method end); mov eax, r14d; jb; jmp
-    private const string Faulty = "48-3B-5D-A0-72-30-48-3B-5D-A8-44-89-F0-72-0D-EB-0D";
+    // The faulty x64 code, which tests whether a jump target (r14) is inside the method: cmp r14, [rbx] (method
+    // start); jb; cmp r14, [rbp-60h] (method end); mov eax, r15d; jb; jmp
+    private const string Faulty = "4C-3B-33-72-3A-4C-3B-75-A0-44-89-F8-72-15-EB-15";
 
     // The corrected machine code: the first jump is jbe (76) instead of jb (72).
-    private const string Right = "48-3B-5D-A0-76-30-48-3B-5D-A8-44-89-F0-72-0D-EB-0D";
+    private const string Right = "4C-3B-33-76-3A-4C-3B-75-A0-44-89-F8-72-15-EB-15";
 
     // Latin-1 maps each byte to one character, which allows string search and replace on binary data.
     private static readonly Encoding Bytes = Encoding.GetEncoding("iso-8859-1");

@@ -100,7 +100,7 @@ need_root() {
 }
 
 need_dotnet() {
-  command -v dotnet > /dev/null || fail "The .NET 10 SDK is missing: https://dotnet.microsoft.com/download/dotnet/10.0"
+  command -v dotnet > /dev/null || fail "The .NET 11 SDK is missing: https://dotnet.microsoft.com/download/dotnet/11.0"
   dotnet --version > /dev/null 2>&1 || fail "No installed .NET SDK satisfies global.json: $(dotnet --version 2>&1 | tail -1)"
 }
 
@@ -140,6 +140,19 @@ need_conda_program() {
     doing "Fetching $1" "Failed to download $1" micromamba create -y -q -p "$prefix" -c conda-forge "$2"
   fi
   PATH=$PATH:$prefix/bin
+}
+
+# Debian's Node.js is too old, so this takes conda-forge's unless version 26 or later is installed.
+need_node() {
+  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/ipvland/node-26 version
+  version=$(node -p 'parseInt(process.versions.node)' 2> /dev/null) || version=0
+  [ "$version" -lt 26 ] || return 0
+  if [ ! -x "$prefix/bin/node" ]; then
+    command -v micromamba > /dev/null || fail "Node.js 26 is missing. Install it, or micromamba."
+    rm -rf "$prefix"
+    doing "Fetching Node.js" "Failed to download Node.js" micromamba create -y -q -p "$prefix" -c conda-forge nodejs=26
+  fi
+  PATH=$prefix/bin:$PATH
 }
 
 # These validate the options --url and --maintainer, whose values are written into package metadata.

@@ -14,9 +14,10 @@ internal static class AlarmThread
     private static readonly TimeSpan MaxSleep = TimeSpan.FromHours(1);
 
     private static readonly object Gate = new();
-    private static readonly SortedSet<Alarm> Pending = new(
-        Comparer<Alarm>.Create(static (a, b) => (a.DueAt, a.Order).CompareTo((b.DueAt, b.Order)))
-    );
+    private static readonly SortedSet<Alarm> Pending =
+    [
+        with(Comparer<Alarm>.Create(static (a, b) => (a.DueAt, a.Order).CompareTo((b.DueAt, b.Order)))),
+    ];
     private static long _count;
     private static TimeSpan _wakesAt;
 

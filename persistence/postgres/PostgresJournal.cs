@@ -28,7 +28,7 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
     private static readonly TimeSpan OutageCheckInterval = TimeSpan.FromMilliseconds(300);
 
     private readonly PayloadSerialization _serialization = new((ExtendedActorSystem)Context.System);
-    private readonly Dictionary<string, Gap> _gaps = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Gap> _gaps = [with(StringComparer.Ordinal)];
     private readonly Database _database;
     private readonly Writer _writer;
     private readonly string _termPersistenceId;

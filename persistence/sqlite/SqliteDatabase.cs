@@ -11,8 +11,8 @@ namespace IpvlanActors.Sqlite;
 public sealed class SqliteDatabase : IDisposable
 {
     private static readonly Lock Gate = new();
-    private static readonly Dictionary<string, SharedFile> OpenFiles = new(StringComparer.Ordinal);
-    private static readonly Dictionary<string, DatabaseFile> ClosingFiles = new(StringComparer.Ordinal);
+    private static readonly Dictionary<string, SharedFile> OpenFiles = [with(StringComparer.Ordinal)];
+    private static readonly Dictionary<string, DatabaseFile> ClosingFiles = [with(StringComparer.Ordinal)];
 
     private readonly DatabaseFile _file;
     private int _disposed;

@@ -261,10 +261,7 @@ internal sealed class CniCaller(int node, string program, string conf, string ho
         var output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();
         var elapsedMs = Stopwatch.GetElapsedTime(started).TotalMilliseconds;
-        if (
-            process.ExitCode != 0
-            || (command == "ADD" && !JsonDocument.Parse(output).RootElement.TryGetProperty("ips", out _))
-        )
+        if (process.ExitCode != 0 || (command == "ADD" && !JsonElement.Parse(output).TryGetProperty("ips", out _)))
         {
             throw new InvalidOperationException($"{program} {command} {container}: {output}");
         }

@@ -13,7 +13,7 @@ namespace IpvlanActors.Tests.Bench;
 internal static class JournalBench
 {
     private const int Rounds = 5;
-    private static readonly SortedDictionary<string, List<double>> Samples = new(StringComparer.Ordinal);
+    private static readonly SortedDictionary<string, List<double>> Samples = [with(StringComparer.Ordinal)];
 
     public static async Task<int> Run(string directory)
     {

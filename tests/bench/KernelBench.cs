@@ -131,7 +131,7 @@ internal static class KernelBench
             "out/bench/bin/rtbatch",
             string.Create(CultureInfo.InvariantCulture, $"-w 64 -g 10.0.0.2 -d eth0 -B {verb} 11.0.0.0/26 {count}")
         );
-        return JsonDocument.Parse(output).RootElement.GetProperty("s").GetDouble();
+        return JsonElement.Parse(output).GetProperty("s").GetDouble();
     }
 
     private static Route CreateRoute(int i) =>

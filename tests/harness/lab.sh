@@ -1,7 +1,7 @@
 # Sourced by tests/run. Runs the tests in tests/lab, on the running kernel or in lab kernels.
 # shellcheck shell=bash
 
-LAB_PROGRAM=tests/lab/bin/Release/net10.0/IpvlanActors.Tests.Lab.dll
+LAB_PROGRAM=tests/lab/bin/Release/net11.0/IpvlanActors.Tests.Lab.dll
 # Docker's container names need act_pedit and act_csum. Bandwidth limits need sch_tbf and act_police.
 # Tunnels over IPv6 need cls_bpf, and packet loss needs nft_numgen.
 # shellcheck disable=SC2153 # defined in host/setup.sh

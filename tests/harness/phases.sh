@@ -3,8 +3,8 @@
 
 GENERATED_MINUTES=5
 ORACLE_SEEDS=1-5
-UNIT_PROGRAM=tests/unit/bin/Release/net10.0/IpvlanActors.Tests.Unit.dll
-WEB_PROGRAM=tests/web/bin/Release/net10.0/IpvlanActors.Tests.Web.dll
+UNIT_PROGRAM=tests/unit/bin/Release/net11.0/IpvlanActors.Tests.Unit.dll
+WEB_PROGRAM=tests/web/bin/Release/net11.0/IpvlanActors.Tests.Web.dll
 
 check_format() {
   quietly "Failed to install CSharpier" dotnet tool restore
@@ -128,7 +128,7 @@ phase_mutations() {
 }
 
 phase_binaries() {
-  run_suite binaries 1 dotnet tests/native/bin/Release/net10.0/IpvlanActors.Tests.Native.dll \
+  run_suite binaries 1 dotnet tests/native/bin/Release/net11.0/IpvlanActors.Tests.Native.dll \
     Shipped_programs_contain_the_patched_runtime Daemon_has_not_grown
 }
 

@@ -25,7 +25,7 @@ can_run_smoke() {
 
 # link_managed_programs DIRECTORY: arranges the programs as host/build does.
 link_managed_programs() {
-  local output=bin/Release/net10.0
+  local output=bin/Release/net11.0
   mkdir -p "$1/cni"
   ln -sf -t "$1" "$PWD/host/daemon/$output/ipvland" "$PWD/host/ctl/$output/ipvlanctl"
   ln -sf "$PWD/host/cni/$output/ipvland-cni" "$1/cni/ipvland"

@@ -12,9 +12,9 @@ internal static class RuntimeTests
 
     private static readonly string[] ShippedPrograms = ["out/bin/ipvland", "out/bin/ipvlanctl", "out/bin/cni/ipvland"];
 
-    private static readonly byte[] Faulty = Convert.FromHexString("483B5DA07230483B5DA84489F0720DEB0D");
+    private static readonly byte[] Faulty = Convert.FromHexString("4C3B33723A4C3B75A04489F87215EB15");
 
-    private static readonly byte[] Patched = Convert.FromHexString("483B5DA07630483B5DA84489F0720DEB0D");
+    private static readonly byte[] Patched = Convert.FromHexString("4C3B33763A4C3B75A04489F87215EB15");
 
     /// <summary>With an unpatched runtime, the child process usually crashes within two seconds.</summary>
     public static async Task Dictionary_lookups_are_correct_during_garbage_collection()
@@ -51,7 +51,7 @@ internal static class RuntimeTests
             Check(
                 code != 0
                     && output.Contains(
-                        $"/{Library} must contain exactly one match of either the faulty comparison 48-3B-5D-A0-72",
+                        $"/{Library} must contain exactly one match of either the faulty comparison 4C-3B-33-72",
                         StringComparison.Ordinal
                     ),
                 $"expected an error about the unrecognised runtime, got exit code {code}: {output}"

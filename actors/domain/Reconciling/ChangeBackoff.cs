@@ -31,7 +31,7 @@ public sealed class ChangeBackoff
     )
     {
         var previous = _attempts.Where(a => a.Value.Last <= now && now - a.Value.Last < Expiry).ToDictionary();
-        (_attempts, NextAttemptIn) = (new(previous), null);
+        (_attempts, NextAttemptIn) = ([with(previous)], null);
         var due = ImmutableArray.CreateBuilder<KernelOp>();
         var deferred = ImmutableArray.CreateBuilder<(KernelOp, KernelFault)>();
         foreach (var op in ops)

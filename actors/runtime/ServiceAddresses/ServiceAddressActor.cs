@@ -247,8 +247,8 @@ public sealed class ServiceAddressActor(
         session.IsMoving = true;
         var rival = move is HolderMove.YieldToRival or HolderMove.YieldToClaim ? session.FindRival() : null;
         _unjournaled[(request.Endpoint, request.Address)] = request;
-        Task.WhenAny(Journal(request), Task.Delay(JournalTimeout))
-            .PipeTo(Self, success: _ => new MoveDue(service, request, move, rival));
+        var due = new MoveDue(service, request, move, rival);
+        Journal(request).WaitAsync(JournalTimeout).PipeTo(Self, success: () => due, failure: _ => due);
     }
 
     private bool IsLatest(RecordClaim request) =>

@@ -8,7 +8,7 @@ namespace IpvlanActors.Runtime.State;
 public sealed class NetworkNameIndex
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, ImmutableArray<NetworkId>> _names = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ImmutableArray<NetworkId>> _names = [with(StringComparer.Ordinal)];
     private SortedMap<NetworkId, HostNetworkState> _attached = SortedMap<NetworkId, HostNetworkState>.Empty;
     private SortedMap<NetworkId, CatalogueEntry> _registered = SortedMap<NetworkId, CatalogueEntry>.Empty;
 

@@ -18,12 +18,7 @@ internal static class Progress
         if (environment.ErrorTerminal() is not { } terminal)
             return await work;
         var (started, shown) = (Stopwatch.GetTimestamp(), false);
-        while (
-            await Task.WhenAny(
-                work,
-                Task.Delay(shown ? environment.ProgressInterval : environment.ProgressInterval * 2)
-            ) != work
-        )
+        while (!await EndsWithin(work, shown ? environment.ProgressInterval : environment.ProgressInterval * 2))
         {
             var text = FormattableString.Invariant(
                 $"{PrintableText.Sanitize(await getStatus())}, {Stopwatch.GetElapsedTime(started).TotalSeconds:0} s"
@@ -35,5 +30,11 @@ internal static class Progress
         if (shown)
             await environment.Error.WriteAsync(ClearLine);
         return await work;
+    }
+
+    private static async Task<bool> EndsWithin(Task work, TimeSpan time)
+    {
+        await work.WaitAsync(time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return work.IsCompleted;
     }
 }

@@ -24,7 +24,7 @@ internal sealed class ComposeNetworkReader
     private readonly List<string> _subnets = [];
     private readonly List<string> _gateways = [];
     private readonly List<string> _ranges = [];
-    private readonly Dictionary<string, string> _reserved = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _reserved = [with(StringComparer.Ordinal)];
 
     /// <summary>Each gateway, range and auxiliary address, with the subnet under which it is listed.</summary>
     private readonly List<(YamlEntry Entry, string Text, string Subnet)> _listedAddresses = [];

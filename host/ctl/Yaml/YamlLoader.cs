@@ -12,7 +12,7 @@ internal sealed class YamlLoader
     public const int MaxDepth = 32;
     public const int MaxExpandedSize = YamlText.MaxBytes;
 
-    private readonly Dictionary<string, YamlNode> _anchors = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, YamlNode> _anchors = [with(StringComparer.Ordinal)];
     private readonly IParser _parser;
     private readonly List<FileError> _errors;
 

@@ -42,7 +42,7 @@ internal static class ClearNodesCommand
                     await NodeTaint.Set(api, node.Name, isTainted: false, cancel);
                 if (node.HasCondition)
                     await NetworkCondition.Remove(api, node.Name, cancel);
-                await output.WriteLineAsync($"cleared Node {node.Name}");
+                await output.WriteLineAsync($"cleared Node {node.Name}", CancellationToken.None);
             }
             catch (KubernetesException e) when (e.Status != System.Net.HttpStatusCode.NotFound)
             {
@@ -100,7 +100,7 @@ internal static class ClearNodesCommand
         }
 
         foreach (var text in errors)
-            await error.WriteLineAsync($"ipvland {Name}: {text}");
+            await error.WriteLineAsync($"ipvland {Name}: {text}", CancellationToken.None);
         return errors.Count == 0 ? 0 : 1;
     }
 

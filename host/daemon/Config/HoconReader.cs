@@ -33,7 +33,7 @@ internal sealed partial class HoconReader
     private const char End = '\0';
 
     private readonly string _text;
-    private readonly Dictionary<string, FileSetting> _settings = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, FileSetting> _settings = [with(StringComparer.Ordinal)];
     private int _position;
     private int _line = 1;
 

@@ -36,7 +36,7 @@ internal static class UpgradeCheck
                 }
                 catch (Exception e) when (e is InvalidOperationException or IOException or ConfigException)
                 {
-                    await Console.Error.WriteLineAsync($"ipvland check-upgrade: {e.Message}");
+                    await Console.Error.WriteLineAsync($"ipvland check-upgrade: {e.Message}", CancellationToken.None);
                     return 1;
                 }
             }

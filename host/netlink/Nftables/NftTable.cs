@@ -61,8 +61,8 @@ internal sealed class NftTable
             return this;
         var result = new NftTable
         {
-            Chains = new(Chains),
-            Sets = new(Sets),
+            Chains = [with(Chains)],
+            Sets = [with(Sets)],
             RestrictingSets = RestrictingSets,
         };
         var keepsOthers = KeepsOthers;

@@ -220,8 +220,8 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
     private void FailPendingRequests(Span<NetlinkFailure?> results, int errno)
     {
         IsBroken = true;
-        foreach (ref var result in results)
-            result ??= new NetlinkFailure(errno, "the netlink reply was lost; the operation may have succeeded");
+        for (var i = 0; i < results.Length; i++)
+            results[i] ??= new NetlinkFailure(errno, "the netlink reply was lost; the operation may have succeeded");
     }
 
     /// <returns>0 once the last request is acknowledged, or the errno of the failed receive.</returns>

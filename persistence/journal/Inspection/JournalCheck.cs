@@ -17,9 +17,9 @@ public sealed record JournalReport(ImmutableArray<JournalChecked> Checks, Immuta
 /// <summary>Verifies a whole journal without modifying it. The daemon may be running.</summary>
 public sealed class JournalCheck
 {
-    private readonly Dictionary<string, ReplayedEntity> _entities = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, long> _lastSequenceNrs = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _incompleteIds = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ReplayedEntity> _entities = [with(StringComparer.Ordinal)];
+    private readonly Dictionary<string, long> _lastSequenceNrs = [with(StringComparer.Ordinal)];
+    private readonly HashSet<string> _incompleteIds = [with(StringComparer.Ordinal)];
     private readonly List<string> _unreadable = [];
     private readonly List<string> _gaps = [];
     private readonly List<string> _violations = [];

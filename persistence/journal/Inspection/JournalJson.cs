@@ -96,7 +96,7 @@ public static class JournalJson
 
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options)
         {
-            var owner = JsonSerializer.SerializeToElement(value, NestedOptions.GetTypeInfo(typeof(T)));
+            var owner = JsonSerializer.SerializeToElement(value, NestedOptions.GetTypeInfo<T>());
             writer.WriteStartObject();
             foreach (var property in owner.EnumerateObject().Concat(owner.GetProperty("spec").EnumerateObject()))
             {
@@ -144,7 +144,7 @@ public static class JournalJson
             JsonSerializer.Serialize(
                 writer,
                 value.ToImmutableSortedDictionary(),
-                options.GetTypeInfo(typeof(ImmutableSortedDictionary<EndpointId, AddressHolder>))
+                options.GetTypeInfo<ImmutableSortedDictionary<EndpointId, AddressHolder>>()
             );
     }
 }

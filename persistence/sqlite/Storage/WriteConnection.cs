@@ -12,7 +12,7 @@ internal sealed class WriteConnection : IDisposable
     private const long WalSizeLimit = 32 * 1024 * 1024;
 
     private readonly SqliteConnection _connection;
-    private readonly Dictionary<string, SqliteCommand> _statements = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SqliteCommand> _statements = [with(StringComparer.Ordinal)];
 
     /// <summary>The value of <c>PRAGMA synchronous</c> for ordinary writes.</summary>
     private readonly long _synchronous;

@@ -14,7 +14,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
 
     private readonly object _gate = new();
     private readonly Queue<WriteJob> _pending = new();
-    private readonly Dictionary<string, WriteJob> _lastJobById = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, WriteJob> _lastJobById = [with(StringComparer.Ordinal)];
     private readonly List<WriteJob> _group = [];
     private WriteConnection? _connection;
     private LockFile? _lock;

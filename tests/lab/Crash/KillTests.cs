@@ -119,7 +119,7 @@ public class KillTests(KillTests.UnderlayFixture fixture) : IClassFixture<KillTe
         await RunUntilCrash($"endpoint rm {container.Name}");
 
         await RestartAndVerify();
-        await Repeat($"endpoint rm {container.Name}", unless: !(await _host.Ctl.Endpoints()).Any());
+        await Repeat($"endpoint rm {container.Name}", unless: (await _host.Ctl.Endpoints()).Count == 0);
         await container.AssertCannotPing("192.168.110.10");
         var next = await _host.RunContainer("net --ip=192.168.110.10 --ip6=2001:db8:abc6::10");
         await next.AssertAddresses("192.168.110.10/24", "2001:db8:abc6::10/64");

@@ -38,7 +38,7 @@ public abstract class TwoHostKillTestBase<T>(T cluster) : ClusterTestBase<T>(clu
     {
         foreach (var host in Cluster.Hosts.Where(h => !h.Daemon.Running)) // Left down by a failed test.
             await host.Daemon.Start();
-        if (!(await H1.Ctl.Networks()).Any())
+        if ((await H1.Ctl.Networks()).Count == 0)
             await H1.CreateNetwork(NetworkArguments);
         await Eventually.Holds(async () => Assert.Single(await H2.Ctl.Networks()), seconds: 20, H1, H2);
         foreach (var host in Cluster.Hosts)

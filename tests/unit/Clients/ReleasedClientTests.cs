@@ -17,12 +17,12 @@ public sealed class ReleasedClientTests : IDisposable
     private const string Build = """
         set -euo pipefail
         mkdir release program
-        git -C "$0" archive "$1" | tar -x -C release
+        git -C "$0" archive "$1" | tar -x -C release --exclude global.json
         cat > program/Program.csproj << 'END'
         <Project Sdk="Microsoft.NET.Sdk">
           <PropertyGroup>
             <OutputType>Exe</OutputType>
-            <TargetFramework>net10.0</TargetFramework>
+            <TargetFramework>net11.0</TargetFramework>
             <ImplicitUsings>enable</ImplicitUsings>
             <InvariantGlobalization>true</InvariantGlobalization>
           </PropertyGroup>

@@ -32,7 +32,7 @@ public class LogLineTests()
     {
         var line = LogLine.AsJson(LogError());
         Assert.DoesNotContain('\n', line);
-        var json = JsonDocument.Parse(line).RootElement;
+        var json = JsonElement.Parse(line);
         Assert.Equal(("error", "ab12", "web\nevil"), (GetField("level"), GetField("endpoint"), GetField("name")));
         Assert.Equal("endpoint {Endpoint} ({Name}) is fenced", GetField("template"));
         Assert.Contains("InvalidOperationException", GetField("error"), StringComparison.Ordinal);
@@ -55,7 +55,7 @@ public class LogLineTests()
     [Fact]
     public void Message_without_arguments_is_logged_verbatim_without_a_template()
     {
-        var json = JsonDocument.Parse(LogLine.AsJson(new Info("x", typeof(LogLineTests), "a \"word\""))).RootElement;
+        var json = JsonElement.Parse(LogLine.AsJson(new Info("x", typeof(LogLineTests), "a \"word\"")));
         Assert.Equal("a \"word\"", json.GetProperty("message").GetString());
         Assert.False(json.TryGetProperty("template", out _));
     }
@@ -71,7 +71,7 @@ public class LogLineTests()
         var e = ExpectMsg<Error>();
 
         Assert.EndsWith(": network db_net is full", LogLine.AsText(e, zone.Models), StringComparison.Ordinal);
-        var json = JsonDocument.Parse(LogLine.AsJson(e, zone.Models)).RootElement;
+        var json = JsonElement.Parse(LogLine.AsJson(e, zone.Models));
         Assert.Equal("network db_net is full", json.GetProperty("message").GetString());
         Assert.Equal(Generated, json.GetProperty("network").GetString());
     }

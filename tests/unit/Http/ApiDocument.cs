@@ -24,7 +24,7 @@ internal sealed partial class ApiDocument
         WriteIndented = true,
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
-    private readonly SortedDictionary<string, JsonNode> _schemas = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, JsonNode> _schemas = [with(StringComparer.Ordinal)];
     private readonly Dictionary<string, XElement> _comments;
 
     private ApiDocument() =>

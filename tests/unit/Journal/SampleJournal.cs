@@ -77,7 +77,7 @@ internal static class SampleJournal
 /// <summary>A journal file in a temporary directory, populated directly with SQL.</summary>
 internal sealed class JournalFile : IDisposable
 {
-    private readonly Dictionary<string, long> _lastSequenceNrs = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, long> _lastSequenceNrs = [with(StringComparer.Ordinal)];
     private readonly SqliteConnection _connection;
 
     public JournalFile(IEnumerable<(string Id, object Event)>? events = null)

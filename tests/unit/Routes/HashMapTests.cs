@@ -53,11 +53,11 @@ public class HashMapTests
                                     && model.Count == builder.Count
                             );
                             if (index == 20)
-                                snapshots.Add((builder.ToImmutable(), new(model))); // the builder remains in use
+                                snapshots.Add((builder.ToImmutable(), [with(model)])); // the builder remains in use
                         }
 
                         map = builder.ToImmutable();
-                        snapshots.Add((map, new(model)));
+                        snapshots.Add((map, [with(model)]));
                     }
 
                     Assert.All(snapshots, e => AssertEquivalent(e.Plain, e.Map));

@@ -145,7 +145,7 @@ public sealed class ContainerChangeTests : IAsyncLifetime
         var first = Apply();
         await isBlocked.Task.WaitAsync(TimeSpan.FromMinutes(1));
         var second = Apply();
-        await Task.WhenAny(second, Task.Delay(300)); // Gives a premature reply time to arrive.
+        await Task.Delay(300); // Gives a premature reply time to arrive.
         resume.Set();
 
         Assert.Equal((1400, 1400), (await first, await second));

@@ -24,7 +24,7 @@ public sealed class PowerCutTests
         Assert.True(node.Context.ReadModels.IsFenced);
 
         var join = node.Join("web", host.Container("c2"));
-        await Task.WhenAny(join, Task.Delay(TimeSpan.FromMilliseconds(500)));
+        await Task.Delay(TimeSpan.FromMilliseconds(500));
         Assert.False(join.IsCompleted, join.Exception?.Message);
         node.Context.Writers.Compared.Current = new(version);
         node.System.ActorSelection("/user/node/host").Tell(new HostKnown(node.Context.Host, version, 0));
@@ -44,7 +44,7 @@ public sealed class PowerCutTests
 
         var command = TestNode.BuildJoin("web", host.Container("c1"));
         var join = node.DaemonNode.Ask(command, TimeSpan.FromSeconds(20), caller.Token);
-        await Task.WhenAny(join, Task.Delay(TimeSpan.FromMilliseconds(500)));
+        await Task.Delay(TimeSpan.FromMilliseconds(500));
         Assert.False(join.IsCompleted);
         await caller.CancelAsync();
 

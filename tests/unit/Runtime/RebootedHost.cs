@@ -28,9 +28,9 @@ internal sealed class RebootedHost
     /// <summary>Checks that a request outlasts the node's own hold, then lets the wait for the registry end.</summary>
     public async Task<T> AssertHeld<T>(Task<T> request)
     {
-        await Task.WhenAny(request, Task.Delay(TimeSpan.FromSeconds(1)));
+        await Task.Delay(TimeSpan.FromSeconds(1));
         _clock.Advance(TimeSpan.FromSeconds(26));
-        await Task.WhenAny(request, Task.Delay(TimeSpan.FromSeconds(1)));
+        await Task.Delay(TimeSpan.FromSeconds(1));
         Assert.False(request.IsCompleted, request.IsCompletedSuccessfully ? $"{await request}" : "the request failed");
         _clock.Advance(TimeSpan.FromSeconds(31));
         return await request.WaitAsync(TimeSpan.FromSeconds(30));

@@ -26,7 +26,7 @@ public sealed class RaftGuardTests
 
             var write = rig.A.Append(text, 1, text);
             await Eventually.True(() => other.HasLogged(text), "the other voter has stored the entry");
-            await Task.WhenAny(write, Task.Delay(200));
+            await Task.Delay(200);
             var wasAcknowledged = write.IsCompletedSuccessfully;
             resume.Set();
 

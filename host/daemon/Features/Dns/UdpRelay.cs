@@ -30,7 +30,7 @@ internal sealed class UdpRelay(
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
 
     private readonly LinkedList<Channel> _pending = [];
-    private readonly List<Channel> _idle = new(MaxIdle);
+    private readonly List<Channel> _idle = [with(MaxIdle)];
     private bool _isDisposed;
 
     /// <summary>Sends a query to a server. Call it on the server's thread.</summary>

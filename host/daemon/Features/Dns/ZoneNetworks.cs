@@ -9,10 +9,10 @@ internal sealed class ZoneNetworks
 
     private readonly Dictionary<string, ZoneNetwork> _byId = [];
 
-    private readonly Dictionary<string, int> _nameCounts = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, int> _nameCounts = [with(StringComparer.OrdinalIgnoreCase)];
 
     /// <summary>The number of networks that have each name, or a name that ends in a dot followed by it.</summary>
-    private readonly Dictionary<string, int> _suffixCounts = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, int> _suffixCounts = [with(StringComparer.OrdinalIgnoreCase)];
 
     /// <summary>The subnets of networks that are neither isolated nor internal.</summary>
     private PrefixMap<NetworkId> _subnets = PrefixMap<NetworkId>.Empty;

@@ -112,7 +112,7 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
     private string Advise(bool hasReversePathDrops) =>
         hasReversePathDrops
             ? "The reverse path filter dropped packets meanwhile. Run 'sysctl -w net.ipv4.conf.all.rp_filter=2'."
-        : machine.ReadLines("/proc/net/ip_tables_names").Any()
+        : machine.ReadLines("/proc/net/ip_tables_names").Count > 0
             ? "No nftables rule drops it. Check 'iptables-legacy-save', and the container's own firewall."
         : "No nftables rule on this host drops it. Check the container's own firewall and routes, and 'ip rule'.";
 

@@ -5,7 +5,7 @@
 # Where the kernel has no ipvlan the daemon makes macvlan links, by the same path in the kernel.
 . "$(dirname "$0")/lib.sh"
 NODE=${RIG_NODE:-$RIG/../../../out/bin/ipvland}
-BENCH=$RIG/../bin/Release/net10.0/IpvlanActors.Tests.Bench.dll
+BENCH=$RIG/../bin/Release/net11.0/IpvlanActors.Tests.Bench.dll
 PROBES="probes 10.64.0.0/10" # a network in which each endpoint's address is a block, and thus a route
 
 configuration() {

@@ -92,11 +92,12 @@ public class ManagedPluginTests
 
         (await Shell.Run("kill", ["-STOP", $"{plugin}"])).EnsureSuccess();
         var start = docker.Run("start web", seconds: 180);
-        var first = await Task.WhenAny(start, Task.Delay(TimeSpan.FromSeconds(40)));
+        await Task.Delay(TimeSpan.FromSeconds(40));
+        var hasWaited = !start.IsCompleted;
         (await Shell.Run("kill", ["-CONT", $"{plugin}"])).EnsureSuccess();
 
         (await start).EnsureSuccess();
-        Assert.NotSame(start, first);
+        Assert.True(hasWaited);
         Assert.True(await docker.CanPing("web", "192.168.1.1"));
         await docker.RunChecked("rm -f web");
         await docker.RunChecked("network rm lan");

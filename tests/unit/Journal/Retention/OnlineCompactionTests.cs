@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 using IpvlanActors.Api;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Health;
