@@ -23,8 +23,9 @@ need_traefik() {
 
 install_packages() {
   install_debian_packages || return
-  # Fetch it before the background jobs use micromamba. tests/lint/run reports it if it is missing.
+  # Fetch these before the background jobs use micromamba. tests/lint/run reports what is missing.
   ! selected lint || (need_conda_program actionlint actionlint) || true
+  ! selected lint || (need_node) || true
   if selected lab && may_select 'failover|discovery'; then
     need_traefik || say "Tests that need Traefik will be skipped. It is installed with micromamba."
   fi
@@ -37,7 +38,7 @@ install_debian_packages() {
   local required=() optional=() entry postgres=postgresql:/usr/lib/postgresql/15/bin/initdb
   local python=/usr/lib/python3/dist-packages
   local firewalls=(ufw:/usr/sbin/ufw firewalld:/usr/sbin/firewalld dbus-daemon:dbus-daemon)
-  ! selected lint || required+=(shellcheck:shellcheck flake8:/usr/bin/flake8 mypy:/usr/bin/mypy nodejs:node npm:npm
+  ! selected lint || required+=(shellcheck:shellcheck flake8:/usr/bin/flake8 mypy:/usr/bin/mypy
     "python3-sphinx:$python/sphinx" "python3-myst-parser:$python/myst_parser"
     "python3-sphinx-rtd-theme:$python/sphinx_rtd_theme")
   ! selected native "${ROOT_SUITES[@]}" ||
