@@ -37,21 +37,15 @@ internal static class ExternalProgramRunner
     {
         try
         {
-            using var process = Process.Start(
-                new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true }
-            )!;
-            try
-            {
-                var errors = process.StandardError.ReadToEndAsync(cancel);
-                var output = await process.StandardOutput.ReadToEndAsync(cancel);
-                await process.WaitForExitAsync(cancel);
-                return (process.ExitCode, output, await errors);
-            }
-            catch (OperationCanceledException)
-            {
-                process.Kill();
-                throw;
-            }
+            var result = await Process.RunAndCaptureTextAsync(
+                new ProcessStartInfo(program, arguments)
+                {
+                    RedirectStandardOutput = true,
+                    RedirectStandardError = true,
+                },
+                cancel
+            );
+            return (result.ExitStatus.ExitCode, result.StandardOutput, result.StandardError);
         }
         catch (Win32Exception)
         {

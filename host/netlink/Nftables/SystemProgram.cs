@@ -1,6 +1,5 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 
 namespace IpvlanActors.Netlink.Nftables;
 
@@ -19,7 +18,6 @@ internal static class SystemProgram
 
     /// <param name="operation">The description of the command in error messages.</param>
     /// <returns>The program's output, or a fault with the first line of its errors.</returns>
-    [SuppressMessage("Usage", "VSTHRD002", Justification = "The caller must stay on the thread of its namespace.")]
     public static (string Output, KernelFault? Fault) Run(string program, string operation, string[] arguments)
     {
         var start = new ProcessStartInfo(program, arguments)
@@ -30,18 +28,14 @@ internal static class SystemProgram
         };
         try
         {
-            using var process = Process.Start(start)!;
-            var (output, errors) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-            if (!Task.WaitAll([output, errors], Timeout))
-            {
-                process.Kill();
-                return ("", Errno.Fault(Errno.ETIMEDOUT, operation));
-            }
-
-            process.WaitForExit();
-            return process.ExitCode == 0
-                ? (output.Result, null)
-                : ("", new(FaultClass.Invalid, 0, $"{operation}: {errors.Result.Trim().Split('\n')[0]}"));
+            var result = Process.RunAndCaptureText(start, Timeout);
+            return result.ExitStatus.ExitCode == 0
+                ? (result.StandardOutput, null)
+                : ("", new(FaultClass.Invalid, 0, $"{operation}: {result.StandardError.Trim().Split('\n')[0]}"));
+        }
+        catch (TimeoutException)
+        {
+            return ("", Errno.Fault(Errno.ETIMEDOUT, operation));
         }
         catch (Win32Exception e)
         {
