@@ -5,7 +5,7 @@ namespace IpvlanActors.Domain.HostGuard;
 
 /// <summary>
 /// Keeps L3 and L3S containers from their own host. ipvlan delivers their packets through the loopback link, which
-/// every firewall trusts.
+/// every firewall trusts. Also keeps masqueraded clients from other hosts' tunnels, which trust this host's address.
 /// </summary>
 /// <param name="Change">The operation that corrects the installed table, or null if that is as desired.</param>
 public sealed record DesiredHostGuard(SetHostGuard? Change) : IDesiredFeature
@@ -26,13 +26,17 @@ public sealed record DesiredHostGuard(SetHostGuard? Change) : IDesiredFeature
         new() { BeforeParents = Change is null ? [] : [Change] };
 }
 
-/// <summary>Writes the table that drops the packets from these subnets to the host, or deletes it for none.</summary>
-public sealed record SetHostGuard(ValueList<Prefix> Subnets) : KernelOp
+/// <summary>Writes the host guard's table, or deletes it if it is empty.</summary>
+/// <param name="Subnets">The sources whose packets to the host are dropped.</param>
+/// <param name="Tunnel">This host's tunnel endpoint, while it has tunnels.</param>
+public sealed record SetHostGuard(ValueList<Prefix> Subnets, TunnelEndpoint? Tunnel = null) : KernelOp
 {
     /// <summary>The name of the table, in the <c>inet</c> family.</summary>
     public const string Table = "ipvland_host";
 
-    public override string ToString() => $"nft {(Subnets.IsEmpty ? "delete" : "add")} table inet {Table}";
+    public bool IsEmpty => Subnets.IsEmpty && Tunnel is null;
+
+    public override string ToString() => $"nft {(IsEmpty ? "delete" : "add")} table inet {Table}";
 }
 
 /// <summary>The host guard's part of <see cref="IKernel"/>.</summary>

@@ -3,17 +3,17 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.HostGuard;
 
-/// <summary>Keeps the table of <see cref="DesiredHostGuard"/> in step with the host's networks.</summary>
+/// <summary>Keeps the table of <see cref="DesiredHostGuard"/> in step with the host's networks and tunnels.</summary>
 public sealed class HostGuardStep(NodeContext node, NetlinkWorkerPool netlink) : ReconcilerStep
 {
-    private ValueList<Prefix> _subnets;
+    private SetHostGuard _guard = new([]);
 
     /// <summary>Reads the table only if one is desired or may remain, so that other hosts load no modules.</summary>
     public override async Task Plan(ReconcilePlan plan)
     {
-        var mayExist = !_subnets.IsEmpty || plan.Observed.Tables.Contains(SetHostGuard.Table);
-        var guard = new SetHostGuard(_subnets = DesiredHostGuard.GetSubnets(plan.View));
-        if (!mayExist && _subnets.IsEmpty)
+        var mayExist = !_guard.IsEmpty || plan.Observed.Tables.Contains(SetHostGuard.Table);
+        var guard = _guard = new(DesiredHostGuard.GetSubnets(plan.View), plan.Desired.Tunnels?.Self);
+        if (!mayExist && guard.IsEmpty)
             return;
         netlink.WatchTables();
         if (!await netlink.ReadAfterOps(k => k.For<IHostGuardKernel>().IsInstalled(guard)))
@@ -25,6 +25,6 @@ public sealed class HostGuardStep(NodeContext node, NetlinkWorkerPool netlink) :
         if (!DesiredHostGuard.IsGuarded(spec))
             return [];
         netlink.WatchTables();
-        return [new SetHostGuard(_subnets = DesiredHostGuard.GetSubnets(node.View.Current))];
+        return [_guard = _guard with { Subnets = DesiredHostGuard.GetSubnets(node.View.Current) }];
     }
 }

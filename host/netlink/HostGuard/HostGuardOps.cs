@@ -9,7 +9,9 @@ namespace IpvlanActors.Netlink.HostGuard;
 internal sealed class HostGuardOps(NetlinkConnection connection) : IHostGuardKernel
 {
     private const string Requirements =
-        "L3 containers can send datagrams to this host until it has the modules nf_tables and nft_fib_inet.";
+        "L3 networks and tunnels need the modules nf_tables and nft_fib_inet to keep containers from the hosts.";
+
+    private const uint ClientMark = 0x800000;
 
     public bool IsInstalled(SetHostGuard guard)
     {
@@ -19,7 +21,7 @@ internal sealed class HostGuardOps(NetlinkConnection connection) : IHostGuardKer
         }
         catch (NetlinkException)
         {
-            return guard.Subnets.IsEmpty; // The write reports the cause.
+            return guard.IsEmpty; // The write reports the cause.
         }
     }
 
@@ -56,7 +58,29 @@ internal sealed class HostGuardOps(NetlinkConnection connection) : IHostGuardKer
 
         if (drops.Count > 0)
             table.Chains["input"] = new(drops, new(NF_INET_LOCAL_IN, 0));
+        if (guard.Tunnel is { } tunnel)
+            CloseTunnelPort(table, tunnel);
         return table;
+    }
+
+    /// <summary>
+    /// Drops the packets for a tunnel port that source NAT gives the tunnel's address. A mark identifies them, because
+    /// conntrack would slow down a host without NAT. The other packets lose it again, or a tunnel packet would inherit
+    /// it from its payload.
+    /// </summary>
+    private static void CloseTunnelPort(NftTable table, TunnelEndpoint tunnel)
+    {
+        var (rule, self) = (new RuleBuilder(), Prefix.Single(tunnel.Address));
+        table.Chains["before_nat"] = new(
+            [
+                rule.Address(self, isSource: true).Return(),
+                rule.Service(new(PortRange.Udp, tunnel.Port, tunnel.Port), RuleBuilder.DestinationPort)
+                    .AddPacketMark(ClientMark),
+            ],
+            new(NF_INET_POST_ROUTING, 0)
+        );
+        table.Chains["after_nat"] = new([rule.HasPacketMark(ClientMark).Goto("client")], new(NF_INET_POST_ROUTING, 200));
+        table.Chains["client"] = new([rule.Address(self, isSource: true).Drop(), rule.ClearPacketMark()]);
     }
 
     private T Use<T>(Func<NetlinkSocket, T> work)

@@ -95,6 +95,33 @@ public sealed partial class IsolationTests(IsolationFixture lab) : IClassFixture
     }
 
     [NatFact]
+    public async Task Tunnel_port_is_closed_to_the_clients_that_another_program_masquerades()
+    {
+        var (victim, machine, client) = (L3.Remote[1], lab.GetMachine(0), lab.Bridge.Namespace);
+        const string Chain = "chain out { type nat hook postrouting priority 100; ip saddr 172.17.0.2 masquerade; }";
+        (await lab.H1.Namespace.Run("nft", $"table ip bridges {{ {Chain}; }}")).EnsureSuccess();
+        try
+        {
+            await AssertAll([
+                new("VXLAN from a bridge", client, victim.Namespace, victim.Addresses[0], Reach.None)
+                {
+                    Port = 5004,
+                    Via = new(IPAddress.Parse("10.2.0.3"), TunnelPort),
+                    Payload = Encapsulate(L3.Source.Addresses[0], victim.Addresses[0], 5004),
+                },
+                new("another port", client, machine.Namespace, machine.Addresses[0], Reach.UdpArrives | Reach.UdpReturns)
+                {
+                    Port = TunnelPort + 1,
+                },
+            ]);
+        }
+        finally
+        {
+            await lab.H1.Namespace.Run("nft", "delete table ip bridges");
+        }
+    }
+
+    [NatFact]
     public async Task Tunnel_drops_packets_that_a_route_sends_to_a_network_of_another_parent()
     {
         var victim = L3s.Remote[1];

@@ -4,7 +4,7 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Daemon.Features.HostGuard;
 
-/// <summary>Keeps the containers of L3 and L3S networks without <c>host_access</c> from their host.</summary>
+/// <summary>Keeps L3 containers from their host, and masqueraded clients from other hosts' tunnels.</summary>
 internal sealed class HostGuardFeature : Feature
 {
     public override NodeFeature Load(NodeContext node, DaemonSettings settings, NodeParts parts) =>
