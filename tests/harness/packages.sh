@@ -50,7 +50,7 @@ install_debian_packages() {
     iptables:/usr/sbin/iptables nftables:/usr/sbin/nft)
   ! selected lab traffic mutations || optional+=("${NAT_PACKAGES[@]}" iptables:/usr/sbin/iptables)
   ! selected e2e runtimes install || required+=(dpkg-dev:dpkg-deb help2man:help2man binutils:readelf)
-  ! selected install || required+=(rpm:rpmbuild)
+  ! selected install || required+=(rpm:rpmbuild nftables:/usr/sbin/nft)
   ! selected control mutations guards || required+=(e2fsprogs:/sbin/mkfs.ext4 nftables:/usr/sbin/nft patch:patch)
 
   # Only 'cluster' needs these, but names and --full select its tests in 'unit' too.

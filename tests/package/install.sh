@@ -204,6 +204,26 @@ test_archive_refuses_an_unsuitable_machine_without_changing_it() {
   "$ARCHIVE/install"
 }
 
+test_removal_closes_published_ports_and_keeps_the_isolation() {
+  dpkg --install --no-triggers --force-unsafe-io $FILES/ipvland.deb
+  ip link add eth0 up type veth peer name lan
+  ip link set lan up
+  ip address add 192.0.2.1/24 dev eth0
+  ip netns add web
+  ipvland > daemon.log 2>&1 &
+  INTERVAL=0.1 TIMEOUT=60 eventually grep ^ready daemon.log
+  ipvlanctl network create -o nat=on -o parent=eth0 shop
+  ipvlanctl endpoint join shop --netns /run/netns/web --publish 8080:80
+  kill $!
+  wait $!
+  nft list ruleset > before
+  dpkg --remove --no-triggers ipvland
+  nft list ruleset > after
+  grep -q 'dport 8080 dnat' before
+  prints '' sed -n '/dport 8080/p' after
+  grep -q 'chain forward' after
+}
+
 test_rpm_has_the_files_and_metadata_of_the_debian_package() {
   local rpm=(rpm --query --package "$FILES/ipvland.rpm")
   local metadata='Example <packages@example.org> https://example.org/ipv%20land'
