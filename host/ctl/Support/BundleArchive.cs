@@ -1,6 +1,7 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using IpvlanActors.Ctl.Commands;
 
@@ -21,7 +22,8 @@ internal static partial class BundleArchive
         using var archive = new TarWriter(compressed);
         foreach (var (name, text) in files)
         {
-            using var content = new MemoryStream(Encoding.UTF8.GetBytes(Redact(text)));
+            var redacted = Redact(name.EndsWith(".json", StringComparison.Ordinal) ? WithoutLabelValues(text) : text);
+            using var content = new MemoryStream(Encoding.UTF8.GetBytes(redacted));
             archive.WriteEntry(
                 new UstarTarEntry(TarEntryType.RegularFile, $"{Folder}/{name}")
                 {
@@ -32,9 +34,44 @@ internal static partial class BundleArchive
         }
     }
 
+    private static string WithoutLabelValues(string json)
+    {
+        var root = JsonNode.Parse(json)!;
+        RemoveLabelValues(root, isLabel: false);
+        return root.ToJsonString();
+    }
+
+    /// <summary>A network's labels are an object, and an endpoint's are a list of KEY=VALUE.</summary>
+    private static void RemoveLabelValues(JsonNode? node, bool isLabel)
+    {
+        switch (node)
+        {
+            case JsonObject properties:
+                foreach (var (name, value) in properties.ToList())
+                {
+                    if (isLabel)
+                        properties[name] = Removed;
+                    else
+                        RemoveLabelValues(value, name == "labels");
+                }
+
+                break;
+            case JsonArray items:
+                for (var i = 0; i < items.Count; i++)
+                {
+                    if (isLabel)
+                        items[i] = $"{((string)items[i]!).Split('=')[0]}={Removed}";
+                    else
+                        RemoveLabelValues(items[i], isLabel: false);
+                }
+
+                break;
+        }
+    }
+
     /// <summary>
-    /// No source is meant to contain a key, token or password, but the log can quote what a user has typed. Listings
-    /// contain containers' labels, including those discovery labels that are also policy labels.
+    /// No source is meant to contain a key, token or password, but the log can quote what a user has typed. The text of
+    /// an event ends with its labels.
     /// </summary>
     private static string Redact(string text) => Secret().Replace(text, Removed);
 
@@ -45,6 +82,7 @@ internal static partial class BundleArchive
             | (?<=(pass(w|ph|(?![a-z]))|pwd|secret|token|hook|credential|authorization|(api|access|private|[._-])key)
                 [\w.-]{0,40}(\ ?=|\\u003D|":\ ?"|':\ ?'|\\+("|u002[27]):))
                 (\\.|(?!;[\w\ ]+=)[^"\\\r\n])+
+            | (?<=(,|added|removed|changed)\ label\ [^\s="\\]{1,255}([=\ ]|\\u003D))(\\.|[^"\\\r\n])+
             | (?<=/)(?<=(http|ws)s?://[^\s"/]{1,200}/)[^\s"]+
             | (?<=\?)(?<=://[^\s"?]{1,200}\?)[^\s"]+
             | (?<=://)[^/@\s":]*:[^/\s"]*/[^@\s"]*@[^\s"]*

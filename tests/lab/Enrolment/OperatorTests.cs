@@ -57,7 +57,8 @@ public sealed class OperatorTests : EnrolmentTestBase
     {
         await StartCluster(new(2));
         await CreateNetwork(H1, "shop");
-        await H1.RunContainer("shop --label tier=front --label traefik.http.middlewares.a.basicauth.users=hunter2");
+        await H1.Ctl.RunChecked("network update --label owner=hunter2 shop");
+        await H1.RunContainer("shop --label tier=hunter2 --label traefik.http.middlewares.a.basicauth.users=hunter2");
         var token = (await H1.GetJoinCommand()).Split(' ').Single(w => w.StartsWith("ipvl1", StringComparison.Ordinal));
         await OpenMetrics();
         foreach (var host in Hosts)
@@ -77,7 +78,7 @@ public sealed class OperatorTests : EnrolmentTestBase
         var failed = await H1.Namespace.Run("unshare", "--mount", "sh", "-c", full);
         Assert.Matches("(?s)^filler\n.*cannot write /mnt/a", failed.Out + failed.Err);
 
-        Assert.Contains("tier=front", running, StringComparison.Ordinal);
+        Assert.Contains("tier=[removed]", running, StringComparison.Ordinal);
         Assert.Matches("(?s)Missing: daemon/status.json.*journal verify.*ipvland doctor.*eth0", stopped);
         var keys = Directory.GetFiles(H1.Daemon.Data, "*.key", SearchOption.AllDirectories).Append(Profile).ToList();
         Assert.Contains(GetPath(H1, "ca.key"), keys);

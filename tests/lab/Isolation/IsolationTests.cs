@@ -109,7 +109,13 @@ public sealed partial class IsolationTests(IsolationFixture lab) : IClassFixture
                     Via = new(IPAddress.Parse("10.2.0.3"), TunnelPort),
                     Payload = Encapsulate(L3.Source.Addresses[0], victim.Addresses[0], 5004),
                 },
-                new("another port", client, machine.Namespace, machine.Addresses[0], Reach.UdpArrives | Reach.UdpReturns)
+                new(
+                    "another port",
+                    client,
+                    machine.Namespace,
+                    machine.Addresses[0],
+                    Reach.UdpArrives | Reach.UdpReturns
+                )
                 {
                     Port = TunnelPort + 1,
                 },

@@ -40,14 +40,26 @@ public sealed class SupportBundleTests
     [InlineData("service_address=10.0.0.3:80@db service_address=fd00:1::5@db image=alpine:3@sha256:0a", null)]
     [InlineData("type filter hook input priority 0;", null)]
     [InlineData("akka.tcp://ipvland@h1:4053 and prometheus.example.org", null)]
-    public void Secret_is_removed_from_any_file(string text, string? expected)
+    [InlineData("""{"text":"shop, label a=b c, label d=e"}""", """{"text":"shop, label a=[removed]"}""")]
+    [InlineData("updated; changed label owner from a to b", "updated; changed label owner [removed]")]
+    public void Secret_is_removed_from_any_file(string text, string? expected) =>
+        Assert.Equal(expected ?? text, WriteAndRead(new("log.txt", text)));
+
+    [Theory]
+    [InlineData("""[{"names":{"labels":["a=b=c"]}}]""", """[{"names":{"labels":["a=[removed]"]}}]""")]
+    [InlineData("""{"labels":{"labels":"b"},"name":"c"}""", """{"labels":{"labels":"[removed]"},"name":"c"}""")]
+    [InlineData("""{"labels":null,"aliases":["a=b"]}""", """{"labels":null,"aliases":["a=b"]}""")]
+    public void Listing_keeps_only_the_keys_of_labels(string json, string expected) =>
+        Assert.Equal(expected, WriteAndRead(new("endpoints.json", json)));
+
+    private static string WriteAndRead(BundleFile file)
     {
         using var archive = new MemoryStream();
-        BundleArchive.Write(archive, [new("log.txt", text)]);
+        BundleArchive.Write(archive, [file]);
 
         archive.Position = 0;
         using var reader = new TarReader(new GZipStream(archive, CompressionMode.Decompress));
         using var content = new StreamReader(reader.GetNextEntry()!.DataStream!);
-        Assert.Equal(expected ?? text, content.ReadToEnd());
+        return content.ReadToEnd();
     }
 }
