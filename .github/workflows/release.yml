@@ -36,6 +36,8 @@ jobs:
     runs-on: ubuntu-24.04
     permissions:
       contents: write
+      id-token: write
+      attestations: write
     steps:
       - uses: actions/checkout@v4
         with:
@@ -44,6 +46,9 @@ jobs:
         with:
           name: release
           path: out/release
+      - uses: actions/attest-build-provenance@v3
+        with:
+          subject-checksums: out/release/SHA256SUMS
       - run: host/release/publish "$URL" "$TAG"
         env:
           GH_TOKEN: ${{ github.token }}

@@ -79,7 +79,10 @@ internal sealed class HostGuardOps(NetlinkConnection connection) : IHostGuardKer
             ],
             new(NF_INET_POST_ROUTING, 0)
         );
-        table.Chains["after_nat"] = new([rule.HasPacketMark(ClientMark).Goto("client")], new(NF_INET_POST_ROUTING, 200));
+        table.Chains["after_nat"] = new(
+            [rule.HasPacketMark(ClientMark).Goto("client")],
+            new(NF_INET_POST_ROUTING, 200)
+        );
         table.Chains["client"] = new([rule.Address(self, isSource: true).Drop(), rule.ClearPacketMark()]);
     }
 
