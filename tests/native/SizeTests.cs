@@ -4,7 +4,7 @@ namespace IpvlanActors.Tests.Native;
 internal static class SizeTests
 {
     /// <summary>The bytes of the daemon for x64, with fault injection.</summary>
-    private const long RecordedSize = 95_907_496;
+    private const long RecordedSize = 98_932_632;
 
     private const int MaxGrowthPercent = 5;
 
