@@ -13,6 +13,7 @@ internal sealed record BundleFile(string Name, string Text);
 /// <summary>Writes a support bundle. Every file passes the same filter for secrets.</summary>
 internal static partial class BundleArchive
 {
+    private const string Events = "daemon/events.txt";
     private const string Folder = "ipvland-support";
     private const string Removed = "[removed]";
 
@@ -22,7 +23,7 @@ internal static partial class BundleArchive
         using var archive = new TarWriter(compressed);
         foreach (var (name, text) in files)
         {
-            var redacted = Redact(name.EndsWith(".json", StringComparison.Ordinal) ? WithoutLabelValues(text) : text);
+            var redacted = Redact(WithoutLabelValues(name, text));
             using var content = new MemoryStream(Encoding.UTF8.GetBytes(redacted));
             archive.WriteEntry(
                 new UstarTarEntry(TarEntryType.RegularFile, $"{Folder}/{name}")
@@ -33,6 +34,15 @@ internal static partial class BundleArchive
             );
         }
     }
+
+    /// <summary>A listing is one JSON document, and the event stream has one in each data line.</summary>
+    private static string WithoutLabelValues(string name, string text) =>
+        name.EndsWith(".json", StringComparison.Ordinal) ? WithoutLabelValues(text)
+        : name == Events ? EventData().Replace(text, data => WithoutLabelValues(data.Value))
+        : text;
+
+    [GeneratedRegex("(?<=^data: ){.*", RegexOptions.Multiline)]
+    private static partial Regex EventData();
 
     private static string WithoutLabelValues(string json)
     {
@@ -82,7 +92,7 @@ internal static partial class BundleArchive
             | (?<=(pass(w|ph|(?![a-z]))|pwd|secret|token|hook|credential|authorization|(api|access|private|[._-])key)
                 [\w.-]{0,40}(\ ?=|\\u003D|":\ ?"|':\ ?'|\\+("|u002[27]):))
                 (\\.|(?!;[\w\ ]+=)[^"\\\r\n])+
-            | (?<=(,|added|removed|changed)\ label\ [^\s="\\]{1,255}([=\ ]|\\u003D))(\\.|[^"\\\r\n])+
+            | (?<=(,|added|removed|changed)\ labels?\ [^\s="\\]{1,255}([=\ ]|\\u003D))(\\.|[^"\\\r\n])+
             | (?<=/)(?<=(http|ws)s?://[^\s"/]{1,200}/)[^\s"]+
             | (?<=\?)(?<=://[^\s"?]{1,200}\?)[^\s"]+
             | (?<=://)[^/@\s":]*:[^/\s"]*/[^@\s"]*@[^\s"]*

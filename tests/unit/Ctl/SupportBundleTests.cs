@@ -41,6 +41,7 @@ public sealed class SupportBundleTests
     [InlineData("type filter hook input priority 0;", null)]
     [InlineData("akka.tcp://ipvland@h1:4053 and prometheus.example.org", null)]
     [InlineData("""{"text":"shop, label a=b c, label d=e"}""", """{"text":"shop, label a=[removed]"}""")]
+    [InlineData("container a, labels b=c d=e", "container a, labels b=[removed]")]
     [InlineData("updated; changed label owner from a to b", "updated; changed label owner [removed]")]
     public void Secret_is_removed_from_any_file(string text, string? expected) =>
         Assert.Equal(expected ?? text, WriteAndRead(new("log.txt", text)));
@@ -51,6 +52,13 @@ public sealed class SupportBundleTests
     [InlineData("""{"labels":null,"aliases":["a=b"]}""", """{"labels":null,"aliases":["a=b"]}""")]
     public void Listing_keeps_only_the_keys_of_labels(string json, string expected) =>
         Assert.Equal(expected, WriteAndRead(new("endpoints.json", json)));
+
+    [Fact]
+    public void Events_keep_only_the_keys_of_labels() =>
+        Assert.Equal(
+            "event: journal\ndata: {\"labels\":{\"a\":\"[removed]\"}}\n\n",
+            WriteAndRead(new("daemon/events.txt", "event: journal\ndata: {\"labels\":{\"a\":\"b\"}}\n\n"))
+        );
 
     private static string WriteAndRead(BundleFile file)
     {
