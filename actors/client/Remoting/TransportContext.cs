@@ -64,8 +64,13 @@ internal sealed class TransportContext
     public void ReportTlsFailure(string peer, Exception error)
     {
         var reason = error.GetBaseException().Message;
-        if (IsNewProblem(peer, reason))
-            Log.Warning("TLS handshake failed with {Peer}: {Reason}", peer, reason);
+        if (!IsNewProblem(peer, reason))
+            return;
+        Log.Warning(
+            "TLS handshake failed with {Peer}: {Reason}. If it has rejected this certificate, its own log says why",
+            peer,
+            reason.TrimEnd('.')
+        );
     }
 
     /// <summary>Logs the peer's next handshake problem even if it repeats an earlier one.</summary>

@@ -27,8 +27,8 @@ public sealed class TlsTests : OwnClusterTestBase
 
         await WaitUntilSettled();
         Assert.DoesNotContain((await H2.Ctl.Status()).Problems, p => p.Contains("registry", StringComparison.Ordinal));
-        // A rejected certificate is logged with its reason, and a TCP probe is not logged.
-        Assert.All(Hosts, h => Assert.DoesNotContain(HandshakeFailure, h.Daemon.Log, StringComparison.Ordinal));
+        // The alert with which h3 rejects a certificate is logged, and a TCP probe is not.
+        Assert.All(Hosts, h => Assert.DoesNotMatch($"{HandshakeFailure}(?!.* alert )", h.Daemon.Log));
         await AssertPlaintextIsRejected("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
         await AssertPlaintextIsRejected("\0\0\0\u0010junk"u8.ToArray());
         await WaitUntilSettled();
