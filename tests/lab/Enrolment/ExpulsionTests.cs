@@ -19,7 +19,8 @@ public sealed class ExpulsionTests : EnrolmentTestBase
         await other.Ctl.RunChecked($"access issue ops --role admin --out {folder}/ops");
         await expelled.Ctl.RunChecked($"access issue spare --role admin --out {folder}/spare");
         var token = await expelled.Ctl.RunChecked("cluster token create --format {{.id}}");
-        await other.Ctl.RunChecked($"journal backup --all {folder}/before.tar");
+        foreach (var host in new[] { registry, other })
+            await host.Ctl.RunChecked($"journal backup --all {folder}/{host.Name}.tar");
         var previous = await File.ReadAllTextAsync(GetPath(other, "ca.pem"));
 
         var revoked = await other.Ctl.Run($"access revoke {expelled.Name}");
@@ -39,10 +40,14 @@ public sealed class ExpulsionTests : EnrolmentTestBase
         Assert.DoesNotMatch($"member {registry.Name} .* is unreachable", other.Daemon.Log);
         await other.Ctl.RunChecked($"access renew ops --out {folder}/renewed");
         Assert.True(await Works("renewed"));
-        await other.WaitForOutput("cluster ca status", $"CA key: +.*{other.Name}", 30);
-        await other.Daemon.Stop();
-        (await other.Ctl.Journal($"restore {folder}/before.tar")).EnsureSuccess();
-        await other.Daemon.Start();
+
+        // Two hosts keep one voter, and restoring that one would need a promotion.
+        await Eventually.Holds(async () => Assert.Single((await other.Ctl.Cluster()).Voters), 60, Hosts);
+        var standby = (await other.Ctl.Cluster()).Voters[0] == other.Name ? registry : other;
+        await standby.WaitForOutput("cluster ca status", $"CA key: +.*{standby.Name}", 30);
+        await standby.Daemon.Stop();
+        (await standby.Ctl.Journal($"restore {folder}/{standby.Name}.tar")).EnsureSuccess();
+        await standby.Daemon.Start();
         foreach (var host in new[] { registry, other })
         {
             Assert.DoesNotContain(
@@ -51,7 +56,7 @@ public sealed class ExpulsionTests : EnrolmentTestBase
                 StringComparison.Ordinal
             );
         }
-        await other.WaitForOutput("status", "2 of 3 hosts reachable, registry on h.", 60);
+        await standby.WaitForOutput("status", "2 of 3 hosts reachable, registry on h.", 60);
 
         // The revoked host itself no longer hears of revocations.
         async Task<bool> Works(string profile)
