@@ -35,6 +35,11 @@ public sealed record DirectoryEntry(
     /// <summary>The MAC address of a macvlan link, or empty.</summary>
     public string Mac { get; init; } = "";
 
+    /// <summary>The first <see cref="MaxPorts"/> published ports, which are only listed.</summary>
+    public ValueList<string> Ports { get; init; }
+
+    public const int MaxPorts = 16;
+
     public IEnumerable<InterfaceAddress> AllAddresses => Addresses.Concat(SecondaryAddresses);
 
     /// <summary>The name to show in listings.</summary>

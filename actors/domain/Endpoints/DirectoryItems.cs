@@ -58,6 +58,9 @@ public static class DirectoryItems
 
         /// <summary>As text.</summary>
         Mac = 21,
+
+        /// <summary>A published port as text. Repeated.</summary>
+        Port = 22,
     }
 
     public static FeedChange Put(DirectoryEntry entry)
@@ -85,6 +88,8 @@ public static class DirectoryItems
             WriteText(value, Tag.Label, label);
         WriteText(value, Tag.PodUid, names.PodUid ?? "");
         WriteText(value, Tag.Mac, entry.Mac);
+        foreach (var port in entry.Ports)
+            WriteText(value, Tag.Port, port);
         WriteText(value, Tag.Health, entry.Health);
         if (!DirectoryEntry.IsHealthy(entry.Health))
             Write(value, Tag.Unhealthy, []);
@@ -118,6 +123,7 @@ public static class DirectoryItems
         var secondary = ImmutableArray<InterfaceAddress>.Empty;
         var aliases = ImmutableArray<string>.Empty;
         var labels = ImmutableArray<string>.Empty;
+        var ports = ImmutableArray<string>.Empty;
         var services = ImmutableArray<ServiceRole>.Empty;
         var texts = new string?[(int)Tag.Mac + 1];
         for (var rest = item.Value.Span; !rest.IsEmpty; rest = rest[(FieldHeaderBytes + rest[1])..])
@@ -153,6 +159,9 @@ public static class DirectoryItems
                 case Tag.Label:
                     labels = labels.Add(Encoding.UTF8.GetString(data));
                     break;
+                case Tag.Port:
+                    ports = ports.Add(Encoding.UTF8.GetString(data));
+                    break;
                 case <= Tag.Namespace or Tag.PodUid or Tag.Health or Tag.Mac:
                     texts[rest[0]] = Encoding.UTF8.GetString(data);
                     break;
@@ -180,6 +189,7 @@ public static class DirectoryItems
         {
             IsDegraded = isDegraded,
             Mac = GetText(Tag.Mac),
+            Ports = ports,
             Health = GetText(Tag.Health),
             SecondaryAddresses = secondary,
             Services = services,

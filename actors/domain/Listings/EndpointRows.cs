@@ -28,7 +28,7 @@ public sealed record EndpointSummary(
     /// </summary>
     public string Differences { get; init; } = "";
 
-    /// <summary>The published ports, such as <c>8080:80/tcp</c>. Empty in a list of all hosts' endpoints.</summary>
+    /// <summary>The published ports, such as <c>8080:80/tcp</c>. A list of all hosts' endpoints has 16.</summary>
     public IReadOnlyList<string> Ports { get; init; } = [];
 
     /// <summary>The host's name in a list of all hosts' endpoints, otherwise empty.</summary>
@@ -65,7 +65,7 @@ public sealed record EndpointSummary(
             new("ADDRESSES", "addresses"),
             new("STATE", "state", "created", "joined", "degraded", "left", "failed", "detached"),
             new("SANDBOX", "sandbox"),
-            new("PORTS", "ports") { IsOptional = true },
+            PortsColumn,
             HealthColumn,
             ServiceColumn,
             MacColumn,
@@ -81,10 +81,13 @@ public sealed record EndpointSummary(
             new("ADDRESSES", "addresses"),
             new("STATE", "state"),
             new("ALIASES", "names"),
+            PortsColumn,
             HealthColumn,
             ServiceColumn,
             MacColumn,
         ];
+
+    private static Column PortsColumn => new("PORTS", "ports") { IsOptional = true };
 
     private static Column HealthColumn => new("HEALTH", "health") { IsOptional = true };
 

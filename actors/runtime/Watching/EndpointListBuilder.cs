@@ -73,6 +73,7 @@ public sealed class EndpointListBuilder(IContainerModels models)
             DisplayName = entry.DisplayName,
             Health = entry.Health,
             Mac = entry.Mac,
+            Ports = entry.Ports,
             Ready = entry is { IsJoined: true, IsDegraded: false } && DirectoryEntry.IsHealthy(entry.Health),
             Names = RowMapper.ToRow(entry.Names),
             ServiceAddresses = new ValueList<string>(
