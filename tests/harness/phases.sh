@@ -160,12 +160,16 @@ phase_missing-modules() {
   fi
 }
 
-phase_compose() {
+phase_compose() { run_nat_scenario compose; }
+
+phase_stacks() { run_nat_scenario stacks; }
+
+run_nat_scenario() {
   need_lab_kernel
   if tests/lab/uml/install.sh --nat > /dev/null; then
-    run_suite compose 1 single_test tests/package/hosts --built tests/package/compose
+    run_suite "$1" 1 single_test tests/package/hosts --built "tests/package/$1"
   else
-    skip_suite compose "the lab kernel's NAT modules could not be built"
+    skip_suite "$1" "the lab kernel's NAT modules could not be built"
   fi
 }
 

@@ -9,7 +9,7 @@ NIGHTLY_PHASES=({lint-selftest,audit-selftest,unit-slow,unit-seeds,web-slow,guar
   oracle-seeds:faults)
 RELEASE_PHASES=(release:none
   {docker-20,nat,load-soak,sample-cluster}:faults
-  {docker-long,package,power-cut,compose,upgrade-compose,image,daemonset,services,arm64}:shipped)
+  {docker-long,package,power-cut,compose,stacks,upgrade-compose,image,daemonset,services,arm64}:shipped)
 
 ROOT_SUITES=(install lab nat e2e upgrade kubernetes runtimes control traffic oracle mutations guards)
 

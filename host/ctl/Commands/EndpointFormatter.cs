@@ -65,7 +65,7 @@ internal static class EndpointFormatter
             ? "stale"
             : JsonFields.Format(JsonFields.GetValue(row, "state"));
 
-    private static Task<int> WriteHostNotes(Session session) =>
+    public static Task<int> WriteHostNotes(Session session) =>
         session.SendAndHandle(HttpMethod.Get, "v1/directory/hosts", null, body =>
         {
             foreach (var host in Session.Read(body, c => c.IReadOnlyListDirectoryHost).Where(h => h.Reason.Length > 0))

@@ -35,7 +35,7 @@ internal sealed class RolloutReport
     public void Add(IReadOnlyList<PendingHost> hosts, IReadOnlyList<NetworkChangeDetail> changes) =>
         Add(hosts, changes.Count == 0 || changes.Any(c => Protection.Withdraws(c.Subject, c.Before, c.After)));
 
-    private int Write(Session session, bool requiresAll)
+    public int Write(Session session, bool requiresAll)
     {
         var lines = _pending
             .Distinct()

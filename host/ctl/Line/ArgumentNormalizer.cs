@@ -11,6 +11,7 @@ internal static class ArgumentNormalizer
     /// <returns>The rewritten arguments and any errors in switch values.</returns>
     public static (string[] Words, string[] Errors) Normalize(IReadOnlyList<string> args, Command root)
     {
+        args = Commands.ComposeCommand.ProtectArguments([.. args]);
         var options = GetOptions(args, root).ToLookup(o => o is Option<bool>, o => o.Aliases.Append(o.Name));
         var switches = options[true].SelectMany(n => n).ToHashSet(StringComparer.Ordinal);
         var valueOptions = options[false].SelectMany(n => n).ToHashSet(StringComparer.Ordinal);

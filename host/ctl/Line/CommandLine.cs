@@ -46,7 +46,7 @@ internal static class CommandLine
         );
         root.With(globals.Socket, globals.Profile, globals.Contact, globals.Format, HelpWithExamples.Option());
         root.With(NodeCommands.Status(globals), NetworkCommands.Build(globals), EndpointCommands.Build(globals));
-        root.With(PolicyCommands.Build(globals), ApplyCommand.Build(globals));
+        root.With(PolicyCommands.Build(globals), ApplyCommand.Build(globals), ComposeCommand.Build(globals));
         root.WithGroup(
             "Diagnostic commands",
             NodeCommands.Doctor(globals),

@@ -6,8 +6,9 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker;
 
 /// <summary>
-/// Runs generated Compose projects on one host with Docker's bridge, and then on two hosts with the README's network.
-/// Each container must reach the same services under each name. h3 is the LAN's DNS server and client.
+/// Runs generated Compose projects on one host with Docker's bridge, and then on two hosts: with
+/// <c>ipvlanctl compose</c> for odd seeds, and otherwise with the README's network. Each container must reach the same
+/// services under each name. h3 is the LAN's DNS server and client.
 /// </summary>
 [Trait("run", "first")]
 public sealed class ComposeDifferentialTests()
@@ -57,12 +58,8 @@ public sealed class ComposeDifferentialTests()
 
             foreach (var (index, host) in Hosts[..2].Index())
             {
-                await Start(
-                    projects,
-                    host,
-                    Network.Replace("ipvland", GetDriver(host), StringComparison.Ordinal),
-                    index
-                );
+                var network = Network.Replace("ipvland", GetDriver(host), StringComparison.Ordinal);
+                await Start(projects, host, seed % 2 == 1 ? null : network, index);
             }
 
             await Eventually.Holds(
@@ -73,6 +70,8 @@ public sealed class ComposeDifferentialTests()
             await AssertPublished(projects, s => Hosts[s.Hosts[0]]);
             foreach (var host in Hosts[..2])
                 await host.Docker!.Clear(GetDriver(host));
+            foreach (var network in await H1.Ctl.Networks())
+                await H1.Ctl.Run($"network rm {network.Name}");
         }
     }
 
@@ -109,19 +108,28 @@ public sealed class ComposeDifferentialTests()
         }
     }
 
-    private static async Task Start(GeneratedProjects projects, LabHost machine, string network, int? host)
+    /// <param name="network">The settings of each network, or null to use <c>ipvlanctl compose</c>.</param>
+    private async Task Start(GeneratedProjects projects, LabHost machine, string? network, int? host)
     {
         var docker = machine.Docker!;
         foreach (var project in GeneratedProjects.Projects)
         {
             await File.WriteAllTextAsync(docker.ComposeFile, projects.Format(project, network, host));
-            await docker.RunCompose("up -d", project);
+            await Run("up -d", project);
             foreach (var service in projects.Services.Where(s => s.Project == project && s.HasOneOff))
             {
                 // It serves no page, so a client that is sent to it reports it as unreachable.
                 if (service.Hosts[0] == (host ?? service.Hosts[0]))
-                    await docker.RunCompose($"run -d --no-deps --entrypoint sleep {service.Name} 1d", project);
+                    await Run($"run -d --no-deps --entrypoint sleep {service.Name} 1d", project);
             }
+        }
+
+        async Task Run(string line, string project)
+        {
+            if (network is null)
+                (await docker.RunPlaced(machine, GetDriver(machine), line, project)).EnsureSuccess();
+            else
+                await docker.RunCompose(line, project);
         }
     }
 

@@ -35,29 +35,10 @@ public sealed partial class ComposeTests() : DockerClusterTestBase(autoCreate: t
             await Eventually.Holds(() => Dockers[1].RunCompose("exec -T worker ping -c 1 -W 5 db"), 20, Hosts);
         await Dockers[0].RunCompose("down --timeout 0");
         await Dockers[1].RunCompose("down --timeout 0");
-        await AssertTwoTierApplicationHasOneDatabase(manual);
         await AssertNamedNetworkWithoutASubnetIsShared();
+        if (NatFactAttribute.SkipReason is null)
+            await AssertServicesRunOnlyOnTheirHosts();
         await AssertProjectRestartsWithoutTheRegistry();
-    }
-
-    /// <summary>Runs the manual's placement by variables, in which no command can start a second database.</summary>
-    private async Task AssertTwoTierApplicationHasOneDatabase(string manual)
-    {
-        var services = ImagePattern()
-            .Replace(
-                ReadmeFilePattern().Match(manual).Groups["file"].Value,
-                "image: alpine, command: sleep 1d, stop_signal: KILL"
-            );
-        foreach (var (docker, variable) in new[] { (Dockers[0], "DB=1"), (Dockers[1], "WEB=1") })
-        {
-            await File.WriteAllTextAsync(docker.ComposeFile, services + "networks: {shop: {external: true}}");
-            await File.WriteAllTextAsync(Path.Combine(Path.GetDirectoryName(docker.ComposeFile)!, ".env"), variable);
-            await docker.RunCompose("up -d");
-        }
-
-        Assert.Matches("^shop.db.1$", await Dockers[0].RunChecked("ps --format {{.Names}}"));
-        Assert.Matches("^shop.web.1$", await Dockers[1].RunChecked("ps --format {{.Names}}"));
-        await Task.WhenAll(Dockers.Select(docker => docker.RunCompose("down --timeout 0")));
     }
 
     /// <summary>
@@ -142,7 +123,4 @@ public sealed partial class ComposeTests() : DockerClusterTestBase(autoCreate: t
 
     [GeneratedRegex("^```yaml\n(?<file>services:\n.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex ReadmeFilePattern();
-
-    [GeneratedRegex(@"image: \w+")]
-    private static partial Regex ImagePattern();
 }

@@ -162,6 +162,33 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
         (await Shell.Run(Compose, [.. options, .. line.Split(' ')], seconds: 60)).EnsureSuccess();
     }
 
+    /// <summary>Runs <c>ipvlanctl compose</c> with <see cref="ComposeFile"/>.</summary>
+    public Task<ShellResult> RunPlaced(LabHost machine, string driver, string line, string project = "shop")
+    {
+        var plugin = Path.Combine(Directory.CreateDirectory($"{_folder}/client/cli-plugins").FullName, Compose);
+        var programs = Environment.GetEnvironmentVariable("PATH")!.Split(':').Select(d => Path.Combine(d, Compose));
+        if (!File.Exists(plugin))
+            File.CreateSymbolicLink(plugin, programs.First(File.Exists));
+        string[] variables =
+        [
+            $"DOCKER_HOST=unix://{Socket}",
+            $"DOCKER_CONFIG={_folder}/client",
+            $"IPVLAND_DOCKER_DRIVER={driver}",
+        ];
+        string[] command =
+        [
+            machine.Ctl.Program,
+            "--socket",
+            machine.Daemon.Socket,
+            "compose",
+            "-p",
+            project,
+            "-f",
+            ComposeFile,
+        ];
+        return Shell.Run("env", [.. variables, .. command, .. line.Split(' ')], seconds: 120);
+    }
+
     /// <summary>A container's namespace as <c>ip</c> shows it.</summary>
     public async Task<NetnsSnapshot> Snapshot(string container) => await Netns.SnapshotProcess(await GetPid(container));
 

@@ -69,14 +69,14 @@ internal sealed class GeneratedProjects
 
     public IReadOnlyList<GeneratedService> Services { get; }
 
-    /// <param name="network">The settings of each network, after its name.</param>
+    /// <param name="network">The settings of each network, after its name, or null for <c>x-hosts</c>.</param>
     /// <param name="host">The host whose replicas to start, or null for all replicas.</param>
-    public string Format(string project, string network, int? host = null) =>
+    public string Format(string project, string? network, int? host = null) =>
         string.Join(
             '\n',
             [
                 "services:",
-                .. Services.Where(s => s.Project == project).Select(s => Format(s, host)),
+                .. Services.Where(s => s.Project == project).Select(s => Format(s, host, isPlaced: network is null)),
                 "networks:",
                 .. Networks.Select(name => $"  {name}: {{name: {name}{network}}}"),
             ]
@@ -85,14 +85,16 @@ internal sealed class GeneratedProjects
     public override string ToString() =>
         string.Join('\n', Services.Select(s => $"{s.Project}, hosts {string.Join(' ', s.Hosts)}: {Format(s, null)}"));
 
-    private static string Format(GeneratedService service, int? host)
+    private static string Format(GeneratedService service, int? host, bool isPlaced = false)
     {
         var aliases = service.Alias is null ? "" : $"aliases: [{service.Alias}]";
         string[] settings =
         [
             "image: alpine, stop_signal: KILL, entrypoint: [sh, -c]",
             $"command: ['{GeneratedService.Serve(service.Id)}']",
-            $"scale: {service.Hosts.Count(h => h == (host ?? h))}",
+            isPlaced
+                ? $"x-hosts: [{string.Join(", ", service.Hosts.Select(h => $"h{h + 1}"))}]"
+                : $"scale: {service.Hosts.Count(h => h == (host ?? h))}",
             $"networks: {{{string.Join(", ", service.Networks.Select(n => $"{n}: {{{aliases}}}"))}}}",
             service.Port is { } port ? $"ports: ['{port}:80']" : "",
             service.HasHealthCheck ? "healthcheck: {test: [CMD, cat, /tmp/index.html], interval: 2s}" : "",

@@ -185,9 +185,9 @@ public class ExitCodeTests
     [Theory]
     [InlineData(
         "",
-        "missing command. Available commands: status, network, endpoint, policy, apply, doctor, trace, whois, "
-            + "events, top, support-bundle, cluster, access, route, bgp, docker, journal, page, reload, uninstall, "
-            + "version, completions",
+        "missing command. Available commands: status, network, endpoint, policy, apply, compose, doctor, trace, "
+            + "whois, events, top, support-bundle, cluster, access, route, bgp, docker, journal, page, reload, "
+            + "uninstall, version, completions",
         "ipvlanctl"
     )]
     [InlineData("netwrok ls", "unknown command: netwrok; did you mean ipvlanctl network?", "ipvlanctl")]

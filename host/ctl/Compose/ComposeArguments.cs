@@ -1,0 +1,69 @@
+namespace IpvlanActors.Ctl.Compose;
+
+/// <summary>A flag of Compose with its value, or a word that is not a flag.</summary>
+/// <param name="Flag">The flag's name, or null for a word.</param>
+/// <param name="Words">The arguments as they were typed.</param>
+internal sealed record ComposeWord(string? Flag, string? Value, string[] Words);
+
+/// <summary>Compose's command line, parsed only as far as is needed to find the command and its services.</summary>
+/// <param name="Options">The flags before the command.</param>
+/// <param name="Rest">What follows the command.</param>
+internal sealed record ComposeArguments(List<ComposeWord> Options, string? Command, List<ComposeWord> Rest)
+{
+    private static readonly string[] GlobalValueFlags =
+        "-f --file -p --project-name --project-directory --profile --env-file --ansi --progress --parallel".Split(' ');
+
+    /// <summary>The flags of <c>up</c>, <c>create</c>, <c>down</c>, <c>run</c> and <c>exec</c> with a value.</summary>
+    private static readonly string[] ValueFlags = (
+        "--attach --no-attach --exit-code-from --pull --scale -t --timeout --wait-timeout --rmi --index -e --env "
+        + "--env-from-file --entrypoint -l --label --name -p --publish -u --user -v --volume -w --workdir --cap-add "
+        + "--cap-drop"
+    ).Split(' ');
+
+    /// <summary>Whether the command's first word is a service, and the rest is for its container.</summary>
+    public bool RunsProgram => Command is "run" or "exec";
+
+    public IEnumerable<string> Services =>
+        Rest.Where(w => w.Flag is null).Take(RunsProgram ? 1 : int.MaxValue).Select(w => w.Value!);
+
+    /// <summary>The flags of Compose and its command, without those of a program in the container.</summary>
+    public IEnumerable<ComposeWord> Flags =>
+        Options.Concat(RunsProgram ? Rest.TakeWhile(w => w.Flag is not null) : Rest.Where(w => w.Flag is not null));
+
+    public static ComposeArguments Parse(IEnumerable<string> arguments)
+    {
+        var (queue, options, rest) = (new Queue<string>(arguments), new List<ComposeWord>(), new List<ComposeWord>());
+        while (queue.TryPeek(out var next) && next.StartsWith('-'))
+            options.Add(Read(queue, GlobalValueFlags));
+        queue.TryDequeue(out var command);
+
+        // -v and -t take a value for some commands, and are switches for others.
+        string[] valueFlags = [.. ValueFlags.Except(command is "run" or "exec" ? ["-t"] : ["-v", "-w"])];
+        while (queue.Count > 0)
+            rest.Add(Read(queue, valueFlags));
+        return new(options, command, rest);
+    }
+
+    public static IEnumerable<string> ToWords(IEnumerable<ComposeWord> words) => words.SelectMany(w => w.Words);
+
+    public bool Has(params string[] flags) => Flags.Any(w => flags.Contains(w.Flag) && w.Value != "false");
+
+    public IEnumerable<string> GetValues(params string[] flags) =>
+        Flags.Where(w => flags.Contains(w.Flag)).Select(w => w.Value).OfType<string>();
+
+    private static ComposeWord Read(Queue<string> queue, string[] valueFlags)
+    {
+        var word = queue.Dequeue();
+        return word.Split('=', 2) switch
+        {
+            _ when !word.StartsWith('-') => new(null, word, [word]),
+            [var flag] when valueFlags.Contains(flag) && queue.TryDequeue(out var value) => new(
+                flag,
+                value,
+                [word, value]
+            ),
+            [{ Length: > 2 } flag, ..] when valueFlags.Contains(flag[..2]) => new(flag[..2], word[2..], [word]),
+            var parts => new(parts[0], parts.ElementAtOrDefault(1), [word]),
+        };
+    }
+}
