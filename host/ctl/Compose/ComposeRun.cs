@@ -199,7 +199,7 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
             ComposeException.ThrowIfFailed(await gap.Apply(session, _rollout, isDryRun: false));
     }
 
-    /// <summary>Removes the containers of services that now run elsewhere, and names the data that they leave.</summary>
+    /// <summary>Removes the containers of services that now run elsewhere, and names the data they leave.</summary>
     private async Task RemoveMoved()
     {
         const string Mounts = "{{range .Mounts}}{{if .RW}}{{println (or .Name .Source)}}{{end}}{{end}}";
