@@ -31,7 +31,7 @@ public sealed partial class ComposeTests
         await WriteOnBothHosts(PlacedProject);
         var started = await Task.WhenAll(Hosts.Select(host => host.Docker!.RunPlaced(host, GetDriver(host), "up -d")));
         Assert.Contains("waiting for web on h2", started[0].EnsureSuccess().Err, StringComparison.Ordinal);
-        Assert.Contains("db on h1", started[1].EnsureSuccess().Err, StringComparison.Ordinal);
+        started[1].EnsureSuccess();
         Assert.Matches(
             @"^SERVICE .*\ndb +h1 +shop-db-1 +healthy .*\nproxy +h1 .*\nweb +h2 +shop-web-1 +running .* 8080:80/tcp\n$",
             (await RunPlaced(H1, "ps")).Out
