@@ -6,7 +6,7 @@ namespace IpvlanActors.Runtime.Commands;
 /// Keeps the replies of commands that change the whole cluster truthful: they rest on the registry's current state,
 /// and they name the hosts on which the change is not in force.
 /// </summary>
-internal static class Rollouts
+public static class Rollouts
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 

@@ -13,8 +13,9 @@ internal sealed record RotateAuthorityCommand(EnrolmentService Enrolment)
 {
     public override Refusal? CheckLimits() => null;
 
-    public override Task<Result<AuthorityRotated>> Handle(CommandContext context) =>
-        Enrolment.RunExclusive(Rotate, CancellationToken.None);
+    /// <summary>The list of hosts and revocations must be current, which it is not during a recovery.</summary>
+    public override async Task<Result<AuthorityRotated>> Handle(CommandContext context) =>
+        await context.CatchUp() ?? await Enrolment.RunExclusive(Rotate, CancellationToken.None);
 
     private async Task<Result<AuthorityRotated>> Rotate(CancellationToken cancel)
     {
