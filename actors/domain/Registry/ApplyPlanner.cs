@@ -119,8 +119,10 @@ public sealed class ApplyPlanner
             Refuse(
                 definition.Name,
                 RefusalCodes.NetworkExists,
-                $"it belongs to project {owner}, not {_desired.Project}. Rename it, mark it as external, or take it "
-                    + $"over with the label {DesiredNetworks.ProjectLabel}={_desired.Project}."
+                _desired.Project == DesiredNetworks.DefaultProject
+                    ? $"it belongs to project {owner}. Rename it, mark it as external, or add 'name: {owner}'."
+                    : $"it belongs to project {owner}, not {_desired.Project}. Rename it, mark it as external, or take "
+                        + $"it over with the label {DesiredNetworks.ProjectLabel}={_desired.Project}."
             );
             return;
         }

@@ -200,7 +200,8 @@ internal static class ClusterConditions
                         voters.Missing.IsEmpty
                             ? "run 'ipvlanctl doctor' on the voters."
                             : $"start or reconnect {string.Join(" or ", voters.Missing)}: a voter whose journal was "
-                                + "copied or restored may have to catch up before it votes."
+                                + "copied or restored may have to catch up before it votes. If that host is revoked "
+                                + "or lost, run 'ipvlanctl cluster promote' on the voter that was not restored."
                     )
             );
     }
