@@ -94,7 +94,8 @@ internal static class ClusterConditions
         }
         else if (voters is not null)
         {
-            if (CheckLeader(voters, hasLeader: cluster.Registry is not null, caution) is { } leaderless)
+            var revoked = voters.Missing.FirstOrDefault(name => FindRevocation(name, models) is not null);
+            if (CheckLeader(voters, hasLeader: cluster.Registry is not null, caution, revoked) is { } leaderless)
                 yield return leaderless;
         }
         else if (cluster.Registry is null)
@@ -156,7 +157,7 @@ internal static class ClusterConditions
         foreach (var member in cluster.Members.Where(m => !m.Reachable || m.Rejection is not null))
         {
             var name = NodeProblems.GetMemberName(member, models);
-            var revoked = models.Catalogue.Current.Revoked.Keys.FirstOrDefault(r => HostNames.Match(r, name));
+            var revoked = FindRevocation(name, models);
             yield return Error(
                 HealthCodes.HostUnreachable,
                 $"host {name} at {member.Address} is unreachable. It loses its routes only if its next hops are dead",
@@ -171,7 +172,11 @@ internal static class ClusterConditions
         }
     }
 
-    private static HealthCondition? CheckLeader(VoterSummary voters, bool hasLeader, string caution)
+    private static string? FindRevocation(string host, IClusterModels models) =>
+        models.Catalogue.Current.Revoked.Keys.FirstOrDefault(holder => HostNames.Match(holder, host));
+
+    /// <param name="revoked">A missing voter that is revoked, and so cannot return, or null.</param>
+    private static HealthCondition? CheckLeader(VoterSummary voters, bool hasLeader, string caution, string? revoked)
     {
         if (voters.FailureTolerance < 0)
         {
@@ -197,11 +202,12 @@ internal static class ClusterConditions
                 $"the registry's voters ({string.Join(", ", voters.Names)}) have not elected a leader yet",
                 "An election takes a few seconds. If this persists, "
                     + (
-                        voters.Missing.IsEmpty
-                            ? "run 'ipvlanctl doctor' on the voters."
-                            : $"start or reconnect {string.Join(" or ", voters.Missing)}: a voter whose journal was "
-                                + "copied or restored may have to catch up before it votes. If that host is revoked "
-                                + "or lost, run 'ipvlanctl cluster promote' on the voter that was not restored."
+                        voters.Missing.IsEmpty ? "run 'ipvlanctl doctor' on the voters."
+                        : revoked is not null
+                            ? $"run 'ipvlanctl cluster promote' on a voter that was not restored, because {revoked} is "
+                                + "revoked."
+                        : $"start or reconnect {string.Join(" or ", voters.Missing)}: a voter whose journal was "
+                            + "copied or restored may have to catch up before it votes."
                     )
             );
     }

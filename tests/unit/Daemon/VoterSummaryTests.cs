@@ -124,6 +124,16 @@ public sealed class VoterSummaryTests
         Assert.Contains("If this persists, start or reconnect h2:", conditions[0].Advice, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Election_that_lacks_a_revoked_voter_is_reported_with_advice_to_promote()
+    {
+        var models = CreateModels(leader: null, reachable: [3]);
+        var catalogue = models.Catalogue.Current;
+        models.Writers.Catalogue.Current = catalogue with { Revoked = catalogue.Revoked.Add("h2", default!) };
+
+        Assert.Matches("cluster promote.* h2 is revoked", NodeHealth.Evaluate(models).First().Advice);
+    }
+
     [Theory]
     [InlineData(null)]
     [InlineData(1)]
