@@ -67,7 +67,7 @@ internal sealed class TransportContext
         if (!IsNewProblem(peer, reason))
             return;
         Log.Warning(
-            "TLS handshake failed with {Peer}: {Reason}. If it has rejected this certificate, its own log says why",
+            "TLS handshake failed with {Peer}: {Reason}. If the peer rejected this certificate, check its log",
             peer,
             reason.TrimEnd('.')
         );

@@ -170,7 +170,7 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
         !_placement.IsExplicit && (await GetRunning()).Find(e => e.Host != _placement.Self) is { } other
             ?
             [
-                $"project {Project.Name} already runs on {other.Host}. Add x-hosts to say where each service runs, or "
+                $"project {Project.Name} already runs on {other.Host}. Add x-hosts to place each service, or "
                     + "choose another project name with -p.",
             ]
             : [];
@@ -219,7 +219,7 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
     }
 
     /// <summary>
-    /// Waits until the services may start. Meanwhile it starts those that other hosts wait for, because two hosts can
+    /// Waits until the services may start. Starts those that other hosts wait for early, because two hosts can
     /// depend on each other.
     /// </summary>
     private async Task Wait(List<string> services)

@@ -127,6 +127,23 @@ public sealed class ComposePlacementTests
     public void Arguments_after_the_command_belong_to_Compose(string line, string? expected) =>
         Assert.Equal(expected ?? line, string.Join(' ', ComposeCommand.ProtectArguments(line.Split(' '))));
 
+    [Theory]
+    [InlineData("docker", "compose up --dry-run", "--dry-run is not supported")]
+    [InlineData("docker", "compose -f - up", "cannot come from standard input")]
+    [InlineData("lxc", "compose up", "IPVLAND_ENGINE=lxc must be docker or podman")]
+    public async Task Command_is_refused_before_the_engine_runs(string engine, string line, string expected)
+    {
+        var result = await Tool.Run(line.Split(' '), null, environment =>
+            environment with
+            {
+                GetVariable = name => name == "IPVLAND_ENGINE" ? engine : null,
+            }
+        );
+
+        Assert.Equal(1, result.Code);
+        Assert.Contains(expected, result.Error, StringComparison.Ordinal);
+    }
+
     private static ServicePlacement Place(string file) => new(ComposeProject.Read(file), "h1", ["h1", "h2", "h3"]);
 
     private static StartOrder Order(string condition, string network) =>
