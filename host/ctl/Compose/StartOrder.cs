@@ -51,7 +51,7 @@ internal sealed class StartOrder(ServicePlacement placement, IReadOnlySet<string
             )
             .Select(e => new Obstacle(
                 e.Stale
-                    ? $"waiting for {e.Host}, which is unreachable and may still run {name}. If it is permanently lost, "
+                    ? $"waiting for {e.Host}, which is unreachable and may still run {name}. If it is lost, "
                         + $"run 'ipvlanctl cluster forget {e.Host}'"
                     : $"waiting for {name} to stop on {e.Host}. Run 'ipvlanctl compose up' there, with this file"
             ));
