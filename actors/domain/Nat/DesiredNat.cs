@@ -30,7 +30,9 @@ public sealed record DesiredNat(NatRules? Rules) : IDesiredFeature
             .Endpoints.Values.Where(e => e is { IsJoined: true, Spec.Published: not null })
             .Where(e => leaving?.Contains(e.Endpoint) != true)
             .Where(e => view.Networks.GetValueOrDefault(e.Network) is { Spec.HasNat: true } n && n.Owns(e.Addresses))
-            .OrderBy(e => e.Created)
+            // Runtimes pass a container's ports to several of its networks, and replies take the default route.
+            .OrderByDescending(e => e.Spec.BringsDefault ?? view.Networks[e.Network].Spec!.WantsDefaultRoute)
+            .ThenBy(e => e.Created)
             .ToList();
         return new(GetSubnets(nat), GetSubnets(routed), [.. publishers.SelectMany(GetForwards)])
         {

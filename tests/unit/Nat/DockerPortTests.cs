@@ -95,6 +95,20 @@ public sealed class DockerPortTests : DockerPluginTestBase
     }
 
     [Fact]
+    public async Task Port_leads_to_the_network_with_the_default_route_even_if_it_was_joined_later()
+    {
+        foreach (var (network, subnet, route) in new[] { ('a', "10.1.0", "no"), ('c', "10.2.0", "yes") })
+        {
+            await CreateNetwork(network, $"{subnet}.0/24", ("parent", "eth0"), ("nat", "on"), ("default_route", route));
+            var request = Endpoint(network, network, $"{subnet}.2/24", options: Ports(8080, 8080));
+            await CallOk("NetworkDriver.CreateEndpoint", request);
+            await CallOk("NetworkDriver.Join", Join(network, network));
+        }
+
+        Assert.Equal("10.2.0.2", $"{Machine.Kernel.Nat!.Forwards[0].Target}");
+    }
+
+    [Fact]
     public async Task Long_range_survives_a_restart_and_is_avoided_when_a_host_port_is_chosen()
     {
         await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"), ("nat", "full"));
