@@ -88,6 +88,16 @@ public static class BindRules
             ? ParentChoice.UnsupportedByRuntime(name)
             : null;
 
+    /// <summary>Docker's own IPAM picks a subnet on each host, and the hosts would get separate NAT networks.</summary>
+    public static Refusal? CheckIpam(RuntimeNetwork requested, int hosts) =>
+        hosts > 1 && !requested.UsesClusterIpam && NetworkOptions.Nat.IsEnabled(requested.Options)
+            ? new(
+                RefusalCodes.OptionInvalid,
+                "a NAT network spans the cluster, but Docker's own IPAM driver knows only this host. Add "
+                    + "'ipam: {driver: ipvland}' to the network in Compose, or '--ipam-driver ipvland' to the command."
+            )
+            : null;
+
     public static CreationPlan PlanCreation(RuntimeNetwork requested, RuntimeNaming naming, HostView view)
     {
         var bound = view.Networks.Values.Where(n => n.Binding is not null).ToList();

@@ -107,6 +107,16 @@ public sealed record BindDefaultSubnetCommand(NetworkRequest Request, NetworkId 
             request = request with { Name = Request.Name };
         }
 
+        if (!IsNameGlobal && ClusterNetworks.GetAll(models).Values.Any(n => IsOnOtherHost(n, context.Node.HostName)))
+        {
+            return new Refusal(
+                RefusalCodes.NetworkDiffers,
+                $"project {Project} has network {Name} on another host, and this host would get a separate one. To "
+                    + $"share it, add a line such as 'name: {Project}' to the network on all hosts. It must not start "
+                    + $"with '{Project}_'. If the projects are unrelated, rename one with 'docker compose -p'."
+            );
+        }
+
         var created = await context.NetworkCreation.Handle(new(request) { Id = Id });
         return created.Refused is null ? await Bind(Id, spec, context) : created;
     }
@@ -183,6 +193,9 @@ public sealed record BindDefaultSubnetCommand(NetworkRequest Request, NetworkId 
         );
         return refusal is null ? new NetworkReply(id, context.GetLocalName(id) ?? spec.Name) : refusal;
     }
+
+    private bool IsOnOtherHost(NetworkSpec network, string host) =>
+        DockerOrigin.GetName(network) == Name && !DockerOrigin.IsFrom(network, Name!, host);
 
     /// <summary>Unrelated projects may use one name with different options. They get separate networks.</summary>
     private bool IsUsedByOwnProject(NetworkSpec existing, string host) =>

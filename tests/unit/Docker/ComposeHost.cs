@@ -16,7 +16,11 @@ namespace IpvlanActors.Tests.Unit.Docker;
 /// <summary>A network of a Compose file.</summary>
 /// <param name="Name">The <c>name</c> key, or null to let Compose derive it from the project.</param>
 /// <param name="Options">The driver options, as space-separated KEY=VALUE pairs.</param>
-internal sealed record ComposeNetwork(string? Name, string Project = "app", string Subnet = "", string Options = "");
+internal sealed record ComposeNetwork(string? Name, string Project = "app", string Subnet = "", string Options = "")
+{
+    /// <summary>The address space of its IPAM driver.</summary>
+    public string Ipam { get; init; } = "ipvland";
+}
 
 /// <summary>
 /// Plays dockerd and Compose on a cluster host. Like dockerd, it lists a network only once it is created.
@@ -94,7 +98,7 @@ internal sealed class ComposeHost : IAsyncDisposable
                 {
                     new
                     {
-                        AddressSpace = "ipvland",
+                        AddressSpace = network.Ipam,
                         Pool = subnet,
                         Gateway = $"{gateway["Address"]}",
                     },
@@ -137,9 +141,10 @@ internal sealed class ComposeHost : IAsyncDisposable
 
     public async Task<NetworkId> Up(ComposeNetwork network) => await Run(await Create(network));
 
-    public async Task Down()
+    /// <param name="name">The network to remove, or null for all.</param>
+    public async Task Down(string? name = null)
     {
-        foreach (var id in _networks.Keys)
+        foreach (var id in _networks.Keys.Where(id => name is null || _networks[id].Network.Name == name))
         {
             await Call("NetworkDriver.DeleteNetwork", new { NetworkID = id });
             _networks.TryRemove(id, out _);

@@ -111,9 +111,6 @@ public sealed class ComposeLifeCycleTests : MergeScenario
 
         Assert.Equal(1, await CountNetworks(Shop, Shop));
         Assert.Empty(DockerChecks.CheckNamesakes(H2.ReadModels));
-        Assert.Equal(2, await CountNetworks(new(Name: null), new(Name: null)));
-        await Eventually.True(() => DockerChecks.CheckNamesakes(H2.ReadModels).Any(), "doctor reports the namesake");
-        Assert.Contains("not start with 'app_'", DockerChecks.CheckNamesakes(H2.ReadModels).First().Advice);
         Assert.Equal(2, await CountNetworks(new("db", Options: "mtu=1300"), new("db", "other", Options: "mtu=1400")));
 
         async Task<int> CountNetworks(ComposeNetwork onFirst, ComposeNetwork onSecond)
@@ -122,6 +119,39 @@ public sealed class ComposeLifeCycleTests : MergeScenario
             var id = await first.Create(onFirst, async () => other = await second.Create(onSecond));
             return (await Task.WhenAll(first.Run(id), second.Run(other))).Distinct().Count();
         }
+    }
+
+    [Fact]
+    public async Task Definition_that_would_give_a_second_host_its_own_network_is_refused_with_the_missing_line()
+    {
+        await StartCluster(H1, H2);
+        await using var first = await ComposeHost.Start(H1);
+        await using var second = await ComposeHost.Start(H2);
+        var network = await first.Up(new(Name: null));
+        await Eventually.True(() => H2.View.Networks.ContainsKey(network), "the network is attached");
+
+        await AssertRefused(second.Up(new(Name: null)), "'name: app'");
+        await AssertRefused(second.Create(Shop with { Ipam = "LocalDefault" }), "'ipam: {driver: ipvland}'");
+        Assert.NotEqual(network, await second.Up(new(Name: null, Project: "other")));
+    }
+
+    [Fact]
+    public async Task Separate_networks_of_one_project_are_reported_after_their_hosts_have_merged()
+    {
+        await StartCluster(H1);
+        await StartCluster(H2);
+        await using var first = await ComposeHost.Start(H1);
+        await using var second = await ComposeHost.Start(H2);
+        await first.Up(new(Name: null));
+        await second.Up(new("spare")); // It takes the subnet of the first host's network.
+        await second.Up(new(Name: null));
+        await second.Down("spare");
+
+        await Restart(H2, H1);
+        await WaitForCluster(H1, H2);
+
+        await Eventually.True(() => DockerChecks.CheckNamesakes(H2.ReadModels).Any(), "doctor reports the namesake");
+        Assert.Contains("not start with 'app_'", DockerChecks.CheckNamesakes(H2.ReadModels).First().Advice);
     }
 
     [Fact]

@@ -146,6 +146,11 @@ internal sealed class NetworkDriver(
             );
         }
 
+        if (
+            !options.ContainsKey(NetworkKey)
+            && BindRules.CheckIpam(requested, models.Catalogue.Current.Hosts.Count) is { } local
+        )
+            throw Refuse(local.Code, local.Text);
         if (!exists && BindRules.Check(name, requested) is { } refusal)
             throw Refuse(refusal.Code, refusal.Text);
         CheckPlaceholders(requested, name);
