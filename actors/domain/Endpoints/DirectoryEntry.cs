@@ -68,6 +68,14 @@ public sealed record DirectoryEntry(
             Services = [.. endpoint.GetHeldAddresses(bootId).Select(h => new ServiceRole(h.Address, h.Claim, false))],
         };
 
+    /// <summary>Returns the entry of a container without IPv6, whose IPv6 addresses are only listed.</summary>
+    public DirectoryEntry WithUnusedIpv6() =>
+        this with
+        {
+            Addresses = [.. Addresses.Where(a => a.Address.IsV4)],
+            SecondaryAddresses = [.. Addresses.Where(a => a.Address.IsV6), .. SecondaryAddresses],
+        };
+
     /// <summary>Returns the entry with a role for each of its network's service addresses that concerns it.</summary>
     /// <param name="isReady">Returns whether the endpoint could serve an address. Null if irrelevant.</param>
     public DirectoryEntry WithServices(EndpointState endpoint, NetworkSpec? spec, Func<Ip, bool>? isReady = null) =>

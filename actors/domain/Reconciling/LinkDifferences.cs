@@ -3,6 +3,8 @@ namespace IpvlanActors.Domain.Reconciling;
 /// <summary>Compares a container's link with its endpoint. Additional addresses and routes are ignored.</summary>
 public static class LinkDifferences
 {
+    public const string Ipv6Disabled = "IPv6 is disabled";
+
     /// <summary>Describes each difference, or returns nothing if the link is up to date.</summary>
     public static IEnumerable<string> Describe(Slave slave, ObservedSlave actual)
     {
@@ -16,7 +18,7 @@ public static class LinkDifferences
         if (slave.Spec.Mac is { } mac && link.Mac != mac)
             yield return $"MAC address is {link.Mac} instead of {mac}";
         if (actual.Ipv6 != slave.HasIpv6)
-            yield return actual.Ipv6 ? "IPv6 is enabled" : "IPv6 is disabled";
+            yield return actual.Ipv6 ? "IPv6 is enabled" : Ipv6Disabled;
         foreach (var address in slave.Addresses.Except(actual.Addresses))
             yield return $"address {address} is missing";
         foreach (var route in slave.Routes.Select(r => r with { Device = link.Name }).Except(actual.Routes))

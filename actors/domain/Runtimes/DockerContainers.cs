@@ -17,6 +17,9 @@ public sealed record RunningContainer(string Health, ImmutableArray<NetworkMembe
 
     public bool IsPaused { get; init; }
 
+    /// <summary>Whether it is started with IPv6 disabled. Docker before 27 gives it IPv6 addresses anyway.</summary>
+    public bool LacksIpv6 { get; init; }
+
     public IEnumerable<EndpointId> Endpoints => Connections.Select(c => c.Endpoint).OfType<EndpointId>();
 }
 
@@ -35,6 +38,9 @@ public sealed record DockerContainers
     /// <summary>The endpoints whose container has a health check, with its result.</summary>
     public SortedMap<EndpointId, string> Health { get; private init; } = SortedMap<EndpointId, string>.Empty;
 
+    /// <summary>The endpoints of the containers with <see cref="RunningContainer.LacksIpv6"/>.</summary>
+    public ImmutableHashSet<EndpointId> WithoutIpv6 { get; private init; } = [];
+
     /// <param name="container">The container, or null if it has stopped.</param>
     public DockerContainers With(string id, RunningContainer? container)
     {
@@ -51,6 +57,7 @@ public sealed record DockerContainers
             ById = container is null ? ById.Remove(id) : ById.SetItem(id, container),
             ByEndpoint = byEndpoint,
             Health = health,
+            WithoutIpv6 = WithoutIpv6.Except(ended).Union(container is { LacksIpv6: true } ? container.Endpoints : []),
         };
     }
 

@@ -134,6 +134,16 @@ public sealed record ReadModels(HostViewStore View) : IContainerModels
             ? PodmanHealth.Current.Aggregate(docker, (all, podman) => all.SetItem(podman.Key, podman.Value))
             : PodmanHealth.Current;
 
+    /// <summary>The endpoints whose container has disabled IPv6, according to Docker or to the last scan.</summary>
+    public ImmutableHashSet<EndpointId> EndpointsWithoutIpv6 =>
+        (DockerContainers.Current?.WithoutIpv6 ?? []).Union(
+            Kernel
+                .Current.Differences.Where(d =>
+                    d.Value.Contains(LinkDifferences.Ipv6Disabled, StringComparison.Ordinal)
+                )
+                .Select(d => d.Key)
+        );
+
     public bool IsHostStale(HostId host) =>
         host != View.Current.Host.Id && !_liveness.IsReachable(host, Cluster.Current);
 

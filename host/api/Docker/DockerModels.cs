@@ -148,6 +148,8 @@ internal sealed record DockerHostConfig(string NetworkMode, DockerRestartPolicy?
     public Dictionary<string, List<DockerHostPort>?>? PortBindings { get; init; }
 
     public bool PublishAllPorts { get; init; }
+
+    public Dictionary<string, string>? Sysctls { get; init; }
 }
 
 /// <param name="HostPort">A port, a range, or empty for any port.</param>

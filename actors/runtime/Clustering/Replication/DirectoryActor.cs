@@ -114,7 +114,8 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
             VoterSummary.FindOwnIntermediary(_models),
             _models.ContainerHealth,
             _models.ReadyMembers.Current,
-            _models.Discovery.Containers.Current
+            _models.Discovery.Containers.Current,
+            _models.EndpointsWithoutIpv6
         );
         if (_own.ServiceNetworks != _models.ServiceNetworks.Current)
             node.Writers.ServiceNetworks.Current = _own.ServiceNetworks;

@@ -16,6 +16,7 @@ internal sealed class OwnEndpointFeed(HostId self, string bootId)
     private SortedMap<NetworkId, HostNetworkState> _networks = SortedMap<NetworkId, HostNetworkState>.Empty;
     private ImmutableHashSet<(EndpointId Endpoint, Ip Address)> _ready = [];
     private SortedMap<EndpointId, DiscoveredContainer> _discovered = SortedMap<EndpointId, DiscoveredContainer>.Empty;
+    private ImmutableHashSet<EndpointId> _withoutIpv6 = [];
 
     /// <inheritdoc cref="ReadModels.ServiceNetworks"/>
     public ImmutableHashSet<NetworkId> ServiceNetworks { get; private set; } = [];
@@ -38,12 +39,15 @@ internal sealed class OwnEndpointFeed(HostId self, string bootId)
         HostId? intermediary = null,
         SortedMap<EndpointId, string>? health = null,
         ImmutableHashSet<(EndpointId Endpoint, Ip Address)>? ready = null,
-        SortedMap<EndpointId, DiscoveredContainer>? discovered = null
+        SortedMap<EndpointId, DiscoveredContainer>? discovered = null,
+        ImmutableHashSet<EndpointId>? withoutIpv6 = null
     )
     {
         degraded ??= [];
         health ??= SortedMap<EndpointId, string>.Empty;
         var affected = FollowServices(view, ready ?? [], discovered ?? _discovered);
+        affected.UnionWith(_withoutIpv6.SymmetricExcept(withoutIpv6 ?? []));
+        _withoutIpv6 = withoutIpv6 ?? [];
         var changes = GetChanges(view.Endpoints, affected, networkNames, degraded, health)
             .Append((applied ?? AppliedConfiguration.None).ToFeedChange())
             .Append(DiskItem.ToFeedChange(disk))
@@ -105,6 +109,7 @@ internal sealed class OwnEndpointFeed(HostId self, string bootId)
         foreach (var id in changed.Union(degraded.SymmetricExcept(_degraded)).Union(health.ChangedSince(_health)))
         {
             var entry = endpoints.TryGetValue(id, out var endpoint) ? Describe(endpoint) : null;
+            entry = _withoutIpv6.Contains(id) ? entry?.WithUnusedIpv6() : entry;
             yield return entry is null
                 ? DirectoryItems.Drop(id)
                 : DirectoryItems.Put(

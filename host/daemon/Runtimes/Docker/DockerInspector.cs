@@ -107,6 +107,8 @@ internal sealed class DockerInspector(
                     : new RunningContainer(GetHealth(container!), [.. connections])
                     {
                         StopSignal = ContainerFacts.GetStopSignal(container!),
+                        LacksIpv6 =
+                            container!.HostConfig?.Sysctls?.GetValueOrDefault("net.ipv6.conf.all.disable_ipv6") == "1",
                         IsPaused = container!.State?.Status == DirectoryEntry.Paused,
                     };
             containers.Update(known => known?.With(id, running));
