@@ -78,6 +78,15 @@ public sealed record EndpointNames
     public bool Matches(string text, string endpointName) =>
         GetLookupNames(endpointName).Contains(text, StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>Like <see cref="Matches"/>, but also after the name of the project or network and a slash.</summary>
+    public bool MatchesInScope(string text, string endpointName) =>
+        Matches(text, endpointName)
+        || (
+            text.Split('/') is [{ Length: > 0 } scope, var name]
+            && new[] { Project, Network }.Contains(scope, StringComparer.OrdinalIgnoreCase)
+            && Matches(name, endpointName)
+        );
+
     /// <summary>
     /// Returns whether the text is exactly the container's name or ID, or its pod. Aliases and services do not identify
     /// a container: a command that is repeated could reach another one.

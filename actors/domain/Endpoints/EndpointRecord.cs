@@ -101,15 +101,17 @@ public sealed record EndpointRecord(
     }
 
     /// <summary>Returns every name that an endpoint has ever had. Names may repeat.</summary>
-    public static IEnumerable<string> GetAllNames(IEnumerable<EndpointEvent> events)
+    public static IEnumerable<string> GetAllNames(IEnumerable<EndpointEvent> events) =>
+        Replay(events).SelectMany(state => state.Names.GetLookupNames(state.Name));
+
+    internal static bool HadName(IEnumerable<EndpointEvent> events, string text) =>
+        Replay(events).Any(state => state.Names.MatchesInScope(text, state.Name));
+
+    private static IEnumerable<EndpointState> Replay(IEnumerable<EndpointEvent> events)
     {
         var state = EndpointDecider.Initial;
         foreach (var @event in events)
-        {
-            state = EndpointDecider.Evolve(state, @event);
-            foreach (var name in state.Names.GetLookupNames(state.Name))
-                yield return name;
-        }
+            yield return state = EndpointDecider.Evolve(state, @event);
     }
 
     private static string GetPrincipal(EndpointEvent @event) =>

@@ -73,8 +73,7 @@ public sealed record EndpointSearch(string Text, DateTimeOffset? At = null, int 
                 && !(Period.Until < @event.Stamp.At);
         }
 
-        return (Id ?? Mac) is not null
-            || EndpointRecord.GetAllNames([@event]).Contains(Text, StringComparer.OrdinalIgnoreCase);
+        return (Id ?? Mac) is not null || EndpointRecord.HadName([@event], Text);
     }
 
     /// <summary>Summarizes one endpoint's events, or returns null if the endpoint does not match.</summary>
@@ -100,7 +99,7 @@ public sealed record EndpointSearch(string Text, DateTimeOffset? At = null, int 
             addresses.Any(a => a == Address || Prefix?.Contains(a) == true)
             || HasId(record)
             || record.Mac == Mac
-            || entry.Names.GetLookupNames(entry.Name).Contains(Text, StringComparer.OrdinalIgnoreCase)
+            || entry.Names.MatchesInScope(Text, entry.Name)
             ? record
             : null;
     }
@@ -150,11 +149,7 @@ public sealed record EndpointSearch(string Text, DateTimeOffset? At = null, int 
         record = AddressHistory.KeepFixedAddresses(record, events);
         if (Address is { } address && !record.Addresses.Contains(address))
             return AddressHistory.FindPeriod(record, events, address, At);
-        var isMatch =
-            Address is not null
-            || HasId(record)
-            || record.Mac == Mac
-            || EndpointRecord.GetAllNames(events).Contains(Text, StringComparer.OrdinalIgnoreCase);
+        var isMatch = Address is not null || HasId(record) || record.Mac == Mac || EndpointRecord.HadName(events, Text);
         return isMatch ? AddressHistory.AddAddresses(record, events, At) : null;
     }
 

@@ -137,7 +137,7 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
     {
         var directory = models.Directory.Current;
         return TraceSelection.Select(From, To, text =>
-            (Ip.TryParse(text, out var address) ? Find(address) : directory.FindByName(text)) is [_, ..] found
+            (Ip.TryParse(text, out var address) ? Find(address) : ScopedNames.Find(text, models)) is [_, ..] found
                 ? found
                 : FindUnpublished(text, models.View.Current)
         );

@@ -182,6 +182,14 @@ public static class ReferenceResolver
             .ToList();
         if (found.Count == 0)
             found = [.. view.Endpoints.Values.Where(e => e.Names.Identifies(text))];
+        if (found.Count == 0 && text.Contains('/', StringComparison.Ordinal))
+        {
+            var scoped = ScopedNames.Find(text, models);
+            found = [.. scoped.Select(e => view.Endpoints.GetValueOrDefault(e.Endpoint)).OfType<EndpointState>()];
+            if (found.Count > 1)
+                return ScopedNames.RefuseAmbiguous(text, scoped, models);
+        }
+
         if (found.Count == 0)
             found = [.. view.Endpoints.Values.Where(e => IsIdPrefix(text, e.Endpoint.Value))];
         return found.Count switch
@@ -248,7 +256,7 @@ public static class ReferenceResolver
         // Runtimes pass full IDs of removed endpoints, which must not cause a search of the whole directory.
         var directory = models.Directory.Current;
         var found =
-            directory.FindByName(name) is { IsEmpty: false } named ? named
+            ScopedNames.Find(name, models) is { IsEmpty: false } named ? named
             : EndpointId.TryParse(name, out var id)
                 ? directory.FindHosts(id).SelectMany(directory.GetEndpoints).Where(e => e.Endpoint == id)
             : name.Length <= MaxShortIdLength && name.All(char.IsAsciiHexDigitLower)

@@ -21,9 +21,10 @@ public sealed partial class ComposeTests
             links: ["db:postgres"]
             ports: ["8080:80"]
             depends_on: {db: {condition: service_healthy}}
-          proxy: {<<: *service, depends_on: [web]}
+          proxy: {<<: *service, depends_on: [web], sysctls: {net.ipv6.conf.all.disable_ipv6: 1}}
           tool: {<<: *service, profiles: [tools]}
         volumes: {data: {}}
+        networks: {default: {enable_ipv6: true}}
         """;
 
     private async Task AssertServicesRunOnlyOnTheirHosts()
@@ -37,6 +38,7 @@ public sealed partial class ComposeTests
             (await RunPlaced(H1, "ps")).Out
         );
         await Eventually.Holds(() => Dockers[1].RunCompose("exec -T web ping -c 1 -W 5 postgres"), 20, Hosts);
+        await AssertNamesOfTheProject();
         var plain = await Assert.ThrowsAsync<LabException>(() => Dockers[1].RunCompose("up -d"));
         Assert.Contains("run ipvlanctl compose instead", plain.Message, StringComparison.Ordinal);
 
@@ -60,6 +62,24 @@ public sealed partial class ComposeTests
         Assert.Contains("shop_default", (await H2.Ctl.Networks()).Select(n => n.Name));
         (await RunPlaced(H2, "down")).EnsureSuccess();
         Assert.Equal(["shop"], (await H2.Ctl.Networks()).Select(n => n.Name));
+    }
+
+    private async Task AssertNamesOfTheProject()
+    {
+        await Eventually.Holds(() => Dockers[1].RunChecked("exec shop-web-1 ping -6 -c 1 -W 5 db"), 20, Hosts);
+        await Eventually.Holds(() => Dockers[1].RunChecked("exec shop-web-1 ping -4 -c 1 -W 5 proxy"), 20, Hosts);
+        Assert.DoesNotContain(
+            "Name:",
+            (await Dockers[1].Run("exec shop-web-1 nslookup -type=aaaa proxy.")).Out,
+            StringComparison.Ordinal
+        );
+        Assert.Contains("shop-web-1", await H2.Ctl.RunChecked("endpoint inspect shop/web"), StringComparison.Ordinal);
+        Assert.Contains(
+            "It is on h1",
+            (await H2.Ctl.Run("endpoint inspect shop_default/db")).Err,
+            StringComparison.Ordinal
+        );
+        Assert.Matches("shop-db-1 .* h1", await H2.Ctl.RunChecked("whois shop/db"));
     }
 
     private Task<ShellResult> RunPlaced(LabHost host, string line) =>

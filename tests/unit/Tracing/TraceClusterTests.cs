@@ -44,6 +44,10 @@ public sealed class TraceClusterTests : ClientClusterTestBase
         );
         Assert.Null((await TraceAs(new("ci") { Networks = ["we*"] })).Refusal);
 
+        Assert.Equal("h3", (await Client.On("h1").Trace("web/c2", "web/c3")).To.Host);
+        var outside = await AssertRefused(() => Client.On("h1").Trace("other/c2", "c3"));
+        Assert.Equal(RefusalCodes.EndpointUnknown, outside.Code);
+
         // The directory does not list a new endpoint yet.
         await Join("h2", "c4");
         Assert.Equal("h2", (await Client.On("h2").Trace("c4", "c3")).From.Host);
