@@ -93,7 +93,8 @@ internal sealed class PodmanContainer
     /// <param name="getNetwork">Queries the daemon. An ordinary join does not call it.</param>
     public JoinEndpointRequest ToJoinRequest(string netns, Func<ClusterNetwork> getNetwork)
     {
-        var ips = _options.ReadStrings("static_ips").ToList();
+        // Podman's Docker API lists an address twice if the client sets it in both fields, as Compose does.
+        var ips = _options.ReadStrings("static_ips").Distinct().ToList();
         var (ip4, ip6) = (ips.FindAll(i => !PodmanNetwork.IsV6(i)), ips.FindAll(PodmanNetwork.IsV6));
         // 'podman network reload' requests the previous addresses and MAC address, but the server assigns a lease.
         if (ip4.Count > 0 && _options.ReadString("static_mac").Length > 0 && getNetwork().UsesDhcp)

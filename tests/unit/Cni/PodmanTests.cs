@@ -148,7 +148,7 @@ public sealed partial class PodmanTests : IAsyncLifetime
         var first = (await Run(Container(network), "setup", "/run/netns/c1")).Result()["interfaces"]!["eth0"]!;
         await Run(Container(network), "teardown", "/run/netns/c1");
         var again = Container(network);
-        again["network_options"]!["static_ips"] = new JsonArray("10.1.0.2");
+        again["network_options"]!["static_ips"] = new JsonArray("10.1.0.2", "10.1.0.2"); // as with Compose
         again["network_options"]!["static_mac"] = ((string)first["mac_address"]!).ToUpperInvariant();
         var second = (await Run(again, "setup", "/run/netns/c1")).Result()["interfaces"]!["eth0"]!;
         Assert.Equal(first.ToJsonString(), second.ToJsonString());
