@@ -21,7 +21,9 @@ internal static class ComposeListing
                 first.Names.Service,
                 first.Host,
                 first.Names.Container,
-                GetState(endpoints.FirstOrDefault(e => !e.Ready, first)),
+                placement.IsMisplaced(first.Names.Service, first.Host)
+                    ? "misplaced"
+                    : GetState(endpoints.FirstOrDefault(e => !e.Ready, first)),
                 string.Join(", ", endpoints.SelectMany(e => e.Addresses).Select(a => a.Split('/')[0])),
                 string.Join(", ", endpoints.SelectMany(e => e.Ports).Distinct()),
             };

@@ -26,12 +26,18 @@ internal static class ComposeOverride
         List<(string, string)> keys = [("profiles", "!reset []")];
         if (service.Dependencies.Where(d => placement.IsElsewhere(d.Service)).ToList() is [_, ..] remote)
             keys.Add(("depends_on", ToMapping(remote.Select(d => (d.Service, "!reset null")))));
+        var links = service.Links.Where(link => !placement.IsPodman && !placement.IsElsewhere(link.Split(':')[0]));
         if (service.Links.Count > 0)
-        {
-            keys.Add(
-                ("links", $"!override {ToList(service.Links.Where(l => !placement.IsElsewhere(l.Split(':')[0])))}")
-            );
-        }
+            keys.Add(("links", $"!override {ToList(links)}"));
+
+        // Podman starts only this policy at boot.
+        if (placement.IsPodman && service.Restart == "unless-stopped")
+            keys.Add(("restart", "always"));
+
+        // A running Docker container keeps its MTU. A changed label makes Compose re-create it.
+        var mtus = placement.Project.Networks.Where(n => n.Mtu is not null && service.Networks.Contains(n.Key));
+        if (string.Join(',', mtus.Select(n => n.Mtu)) is { Length: > 0 } mtu)
+            keys.Add(("labels", ToMapping([("ipvland.mtu", Quote(mtu))])));
         if (placement.Aliases.Contains(service.Name))
         {
             var aliases = $"{{aliases: {ToList(placement.Aliases[service.Name].Distinct())}}}";

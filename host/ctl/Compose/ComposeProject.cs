@@ -11,6 +11,8 @@ internal sealed record ComposeService(string Name, IReadOnlyList<string>? Hosts)
 {
     public string? ContainerName { get; init; }
 
+    public string? Restart { get; init; }
+
     /// <summary>The keys of its networks.</summary>
     public IReadOnlyList<string> Networks { get; init; } = [];
 
@@ -33,6 +35,8 @@ internal sealed record ComposeService(string Name, IReadOnlyList<string>? Hosts)
 /// <param name="Entry">The definition in the file.</param>
 internal sealed record ComposeNetwork(string Key, string Name, string Driver, YamlEntry Entry)
 {
+    public string? Mtu { get; init; }
+
     public bool IsBridge => Driver == "bridge";
 
     public bool IsExternal => Driver.Length == 0;
@@ -66,7 +70,11 @@ internal sealed record ComposeProject(
                         GetText(n.Value, "name") ?? n.Key,
                         GetText(n.Value, "external") == "true" ? "" : GetText(n.Value, "driver") ?? "bridge",
                         n
-                    )),
+                    )
+                    {
+                        Mtu = GetText(Get(n.Value, "driver_opts"), "mtu")
+                            ?? GetText(Get(n.Value, "driver_opts"), "com.docker.network.driver.mtu"),
+                    }),
             ]
         );
     }
@@ -93,6 +101,7 @@ internal sealed record ComposeProject(
         return new(entry.Key, ReadHosts(service))
         {
             ContainerName = GetText(service, "container_name"),
+            Restart = GetText(service, "restart"),
             Networks = [.. GetEntries(service, "networks").Select(n => n.Key)],
             Dependencies =
             [

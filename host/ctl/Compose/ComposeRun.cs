@@ -51,6 +51,13 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
                 $"service {remote} runs on {_placement.Describe(remote)}. Run the command there."
             );
         }
+
+        if (arguments.Command is not ("up" or "create" or "ps"))
+        {
+            foreach (var name in arguments.Services.Where(_placement.IsElsewhere))
+                session.WriteNote($"service {name} runs on {_placement.Describe(name)}");
+        }
+
         var code = arguments.Command switch
         {
             "up" or "create" or "run" => await Start(),
@@ -78,7 +85,7 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
 
         var self = (await Get("v1/status", c => c.NodeStatus)).Host;
         var hosts = await Get("v1/directory/hosts", c => c.IReadOnlyListDirectoryHost);
-        _placement = new(project, self, [.. hosts.Select(h => h.Name).Append(self).Distinct()]);
+        _placement = new(project, self, [.. hosts.Select(h => h.Name).Append(self).Distinct()], engine.IsPodman);
         _networks = new(session, engine, _placement);
         _order = new(_placement, await _networks.FindShared());
 
@@ -183,6 +190,7 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
         ComposeException.ThrowIfAny(errors.ConvertAll(e => $"x-allow: {e.Text}"));
         if (document!.Rules is { } rules)
         {
+            ComposeException.ThrowIfAny(await _networks.CheckRules(rules));
             await _networks.Apply(_rollout, isDryRun: true);
             var request = new PolicyRequest(rules, Prune: document.Project is not null, Project: document.Project);
             ComposeException.ThrowIfFailed(

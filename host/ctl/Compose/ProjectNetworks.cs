@@ -20,12 +20,14 @@ internal sealed class ProjectNetworks(Session session, ComposeEngine engine, Ser
     private const string PlainUpGuard = "com.docker.compose.network=run ipvlanctl compose instead";
 
     private const int MaxAttempts = 50;
+    private const int MaxRetryMilliseconds = 400;
 
     private static readonly string[] RaceCodes =
     [
         RefusalCodes.NetworkExists,
         RefusalCodes.SubnetTaken,
         RefusalCodes.NetworkDiffers,
+        RefusalCodes.NotReady,
     ];
 
     /// <summary>The options of a bridge that describe what a NAT network does anyway.</summary>
@@ -76,6 +78,23 @@ internal sealed class ProjectNetworks(Session session, ComposeEngine engine, Ser
             );
             if (local is null)
                 _toConnect.Add(network.Name);
+        }
+
+        return errors;
+    }
+
+    /// <summary>Describes each network that a rule names by its key, and so would not match.</summary>
+    public async Task<List<string>> CheckRules(IEnumerable<RequestedRule> rules)
+    {
+        var named = rules
+            .SelectMany(rule => new[] { rule.From, rule.To })
+            .Select(end => end?.Split('/')[0])
+            .ToHashSet();
+        var errors = new List<string>();
+        foreach (var network in Project.Networks.Where(n => n.Key != n.Name && named.Contains(n.Key)))
+        {
+            if (await Find(network.Key) is null)
+                errors.Add($"x-allow: no network is called {network.Key}. Use its full name, {network.Name}.");
         }
 
         return errors;
@@ -263,6 +282,7 @@ internal sealed class ProjectNetworks(Session session, ComposeEngine engine, Ser
             var hasLost = result is NodeCallError(var reasons) && reasons.Any(r => RaceCodes.Contains(r.Code));
             if (!hasLost || attempt == MaxAttempts)
                 return ComposeException.GetBody(result);
+            await Task.Delay(Random.Shared.Next(MaxRetryMilliseconds));
         }
     }
 

@@ -10,9 +10,9 @@ internal sealed class ServicePlacement
 
     /// <param name="self">This host's name.</param>
     /// <param name="cluster">The names of all hosts.</param>
-    public ServicePlacement(ComposeProject project, string self, IReadOnlyList<string> cluster)
+    public ServicePlacement(ComposeProject project, string self, IReadOnlyList<string> cluster, bool isPodman)
     {
-        (Project, Self, _cluster) = (project, self, cluster);
+        (Project, Self, _cluster, IsPodman) = (project, self, cluster, isPodman);
         IsExplicit = project.Hosts is not null || project.Services.Values.Any(s => s.Hosts is not null);
         foreach (var service in project.Services.Values)
             Place(service);
@@ -23,21 +23,26 @@ internal sealed class ServicePlacement
             select $"service {service.Name} shares a namespace or the volumes of {anchor}, so it can run only on that "
                 + "service's hosts. Remove its x-hosts."
         );
-        var remoteLinks = Links.Where(link => !IsAlwaysWith(link.Client, link.Target) && link.Alias != link.Target);
+        var replaced = Links
+            .Where(link => !IsAlwaysWith(link.Client, link.Target) || (isPodman && !IsElsewhere(link.Client)))
+            .Where(link => link.Alias != link.Target);
         Errors.AddRange(
-            from link in remoteLinks
+            from link in replaced
             where
                 project.Services.ContainsKey(link.Alias)
                 || Links.Any(l => l.Alias == link.Alias && l.Target != link.Target)
-            select $"the link from {link.Client} to {link.Target} leads to another host, where its alias "
+            select $"the link from {link.Client} to {link.Target} must become a DNS name, and its alias "
                 + $"{link.Alias} would also name another service. Choose an alias that is unique in the project."
         );
-        Aliases = remoteLinks.ToLookup(link => link.Target, link => link.Alias);
+        Aliases = replaced.ToLookup(link => link.Target, link => link.Alias);
     }
 
     public ComposeProject Project { get; }
 
     public string Self { get; }
+
+    /// <summary>Whether this host uses Podman, which has no links.</summary>
+    public bool IsPodman { get; }
 
     /// <summary>Whether the file has <c>x-hosts</c>. Otherwise everything runs on this host.</summary>
     public bool IsExplicit { get; }
@@ -70,6 +75,9 @@ internal sealed class ServicePlacement
     public string Describe(string service) => string.Join(", ", _hosts[service]);
 
     public bool IsElsewhere(string service) => _hosts.TryGetValue(service, out var hosts) && !hosts.Contains(Self);
+
+    public bool IsMisplaced(string service, string host) =>
+        IsExplicit && _hosts.TryGetValue(service, out var hosts) && !hosts.Contains(host);
 
     /// <summary>Returns whether every host of a service also runs the other one.</summary>
     public bool IsAlwaysWith(string service, string other) => _hosts[service].IsSubsetOf(_hosts[other]);

@@ -128,6 +128,30 @@ public sealed class ComposePlacementTests
         Assert.Equal(expected ?? line, string.Join(' ', ComposeCommand.ProtectArguments(line.Split(' '))));
 
     [Theory]
+    [InlineData(false, "'links': !override ['b:c']", "always")]
+    [InlineData(true, "'links': !override [], 'restart': always}, 'b': {'profiles': !reset [], 'networks'", "b:c")]
+    public void Links_and_restart_policies_are_replaced_only_for_Podman(bool isPodman, string present, string absent)
+    {
+        var file = $"services: {{a: {{links: ['b:c'], restart: unless-stopped}}, b: {{{Network}}}}}";
+        var text = ComposeOverride.Write(Place(file, isPodman), []);
+
+        Assert.Contains(present, text, StringComparison.Ordinal);
+        Assert.DoesNotContain(absent, text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Listing_marks_a_container_on_the_wrong_host()
+    {
+        using var output = new StringWriter();
+        var placement = Place("services: {db: {x-hosts: h1}}");
+        var order = new StartOrder(placement, new HashSet<string>());
+
+        ComposeListing.Build(placement, order, [Endpoint("db", "h1"), Endpoint("db", "h2")], []).Write(new(output));
+
+        Assert.Matches("db +h1 +running\ndb +h2 +misplaced", output.ToString());
+    }
+
+    [Theory]
     [InlineData("docker", "compose up --dry-run", "--dry-run is not supported")]
     [InlineData("docker", "compose -f - up", "cannot come from standard input")]
     [InlineData("lxc", "compose up", "IPVLAND_ENGINE=lxc must be docker or podman")]
@@ -144,7 +168,8 @@ public sealed class ComposePlacementTests
         Assert.Contains(expected, result.Error, StringComparison.Ordinal);
     }
 
-    private static ServicePlacement Place(string file) => new(ComposeProject.Read(file), "h1", ["h1", "h2", "h3"]);
+    private static ServicePlacement Place(string file, bool isPodman = false) =>
+        new(ComposeProject.Read(file), "h1", ["h1", "h2", "h3"], isPodman);
 
     private static StartOrder Order(string condition, string network) =>
         new(

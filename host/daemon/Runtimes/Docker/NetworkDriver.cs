@@ -150,7 +150,9 @@ internal sealed class NetworkDriver(
             !options.ContainsKey(NetworkKey)
             && BindRules.CheckIpam(requested, models.Catalogue.Current.Hosts.Count) is { } local
         )
+        {
             throw Refuse(local.Code, local.Text);
+        }
         if (!exists && BindRules.Check(name, requested) is { } refusal)
             throw Refuse(refusal.Code, refusal.Text);
         CheckPlaceholders(requested, name);
