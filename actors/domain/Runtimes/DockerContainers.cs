@@ -17,7 +17,7 @@ public sealed record RunningContainer(string Health, ImmutableArray<NetworkMembe
 
     public bool IsPaused { get; init; }
 
-    /// <summary>Whether it is started with IPv6 disabled. Docker before 27 gives it IPv6 addresses anyway.</summary>
+    /// <summary>Whether it is started with IPv6 disabled. Docker 26 gives it IPv6 addresses anyway.</summary>
     public bool LacksIpv6 { get; init; }
 
     public IEnumerable<EndpointId> Endpoints => Connections.Select(c => c.Endpoint).OfType<EndpointId>();
