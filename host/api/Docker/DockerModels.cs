@@ -150,6 +150,15 @@ internal sealed record DockerHostConfig(string NetworkMode, DockerRestartPolicy?
     public bool PublishAllPorts { get; init; }
 
     public Dictionary<string, string>? Sysctls { get; init; }
+
+    public List<string>? Dns { get; init; }
+
+    public string? PidMode { get; init; }
+
+    public string? IpcMode { get; init; }
+
+    /// <summary>The legacy links, as <c>/NAME:/PARENT/ALIAS</c>.</summary>
+    public List<string>? Links { get; init; }
 }
 
 /// <param name="HostPort">A port, a range, or empty for any port.</param>

@@ -29,6 +29,13 @@ public sealed unsafe class RelaySocket : SafeHandleMinusOneIsInvalid
 
     private int Fd => (int)handle;
 
+    /// <summary>Creates a socket in the host's namespace.</summary>
+    /// <exception cref="IOException">The kernel refused.</exception>
+    public static RelaySocket Create(IpFamily family) =>
+        socket((int)family, SOCK_DGRAM | SOCK_CLOEXEC, 0) is >= 0 and var descriptor
+            ? new(descriptor, family)
+            : throw NetlinkException.FromErrno("socket");
+
     /// <summary>Sends a response from a listener's socket. Does nothing if the kernel refuses.</summary>
     /// <exception cref="ObjectDisposedException">The listener has been closed.</exception>
     public static void Respond(Socket listener, SocketEnd client, ReadOnlySpan<byte> response)

@@ -23,6 +23,25 @@ public static class ContainerFiles
     public static bool IsInNamespace(string root, ulong inode) =>
         NamespaceEnumerator.ReadLinkTarget($"{Path.GetDirectoryName(root)}/ns/net") == $"net:[{inode}]";
 
+    /// <summary>Returns whether a port is bound in the namespace of a result of <see cref="FindRoots"/>.</summary>
+    public static bool HasUdpSocket(string root, ushort port)
+    {
+        try
+        {
+            return Directory
+                .EnumerateFiles($"{Path.GetDirectoryName(root)}/net", "udp*")
+                .SelectMany(File.ReadLines)
+                .Any(line =>
+                    line.Split(' ', 3, StringSplitOptions.RemoveEmptyEntries) is [_, var local, _]
+                    && local.EndsWith($":{port:X4}", StringComparison.Ordinal)
+                );
+        }
+        catch (IOException)
+        {
+            return false; // The process has ended.
+        }
+    }
+
     /// <summary>Returns the first 16 KiB of a regular file, or null if it is missing, empty or unreadable.</summary>
     /// <param name="root">The directory to treat as /, also for symbolic links.</param>
     public static string? Read(string root, string path)

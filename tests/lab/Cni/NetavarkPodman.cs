@@ -46,6 +46,9 @@ public sealed class NetavarkPodman(LabHost host) : IAsyncDisposable
     /// <summary>The directory with the <c>podman</c> command, for the PATH of a script.</summary>
     public string BinDirectory => Path.Combine(_folder, "bin");
 
+    /// <summary>The directory that Podman sees as the host's root.</summary>
+    public string Root => Path.Combine(_folder, "root");
+
     public async Task Install()
     {
         // A development build of the plugin is a link into the repository, and needs the .NET runtime and libstdc++.

@@ -1,3 +1,4 @@
+using IpvlanActors.Tests.Lab.Cni;
 using IpvlanActors.Tests.Lab.Docker;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
@@ -5,7 +6,7 @@ using static IpvlanActors.Tests.Lab.Dns.DnsTools;
 
 namespace IpvlanActors.Tests.Lab.Dns;
 
-/// <summary>Tests a host whose resolver is on loopback, so that dockerd forwards queries from the host.</summary>
+/// <summary>Tests a host whose resolver is on loopback, so that queries are forwarded from the host.</summary>
 public sealed class ClosedNetworkDnsTests : IAsyncLifetime
 {
     private const string Stub = "127.0.0.53";
@@ -109,6 +110,28 @@ public sealed class ClosedNetworkDnsTests : IAsyncLifetime
         await Docker.RunChecked("network connect front web");
 
         Assert.Equal([ExternalAddress], await Resolve(ExternalName));
+        await AssertSecretHasNotLeft();
+    }
+
+    [DnsCaptureFact(Dockerd.Program, Dockerd.Client, Dockerd.Containerd)]
+    public async Task Podman_container_uses_the_hosts_resolver_unless_it_has_its_own_server_or_no_way_out()
+    {
+        const string Lookup = "alpine busybox timeout 3 busybox nslookup -type=a";
+        await Start("");
+        await using var podman = new NetavarkPodman(Host);
+        await podman.Install();
+        File.Delete($"{podman.Root}/etc/resolv.conf");
+        await File.WriteAllTextAsync($"{podman.Root}/etc/resolv.conf", $"nameserver {Stub}\n");
+        await podman.RunChecked("network create -d ipvland -o network=shop shop");
+        await podman.RunChecked("network create -d ipvland --subnet 10.8.0.0/24 --internal -o nat=on back");
+
+        var resolved = await podman.RunChecked($"run --rm --network shop {Lookup} {ExternalName}.");
+        await Task.WhenAll(
+            podman.Run($"run --rm --network back {Lookup} {Secret}."),
+            podman.Run($"run --rm --network shop --dns 192.168.1.53 {Lookup} {Secret}.")
+        );
+
+        Assert.Contains(ExternalAddress, resolved, StringComparison.Ordinal);
         await AssertSecretHasNotLeft();
     }
 

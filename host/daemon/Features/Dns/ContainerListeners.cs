@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using IpvlanActors.Domain.Policy;
+using IpvlanActors.Netlink.Namespaces;
 using IpvlanActors.Netlink.Serving;
 using IpvlanActors.Runtime.Dns;
 using IpvlanActors.Runtime.Kernel;
@@ -68,6 +69,8 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
         {
             _lastCheck = Stopwatch.GetTimestamp();
             CloseDeletedNamespaces();
+            if (_containersByInode.Values.Any(c => c.Resolver.MayUseHostResolver))
+                ReadHostResolver();
             foreach (var container in _degraded.ToList())
                 Open(container);
         }
@@ -193,7 +196,10 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
 
             _pending.Remove(client);
             client.Container = container;
-            container.SetClients(container.Clients.Add(client));
+            client.UsesHostResolver =
+                client is { HasDns: true, Endpoint.Names.Runtime: EndpointNames.Podman }
+                && !MayLackRoute(client.Endpoint);
+            SetClients(container, container.Clients.Add(client));
             container.Resolver.MayLackRoute |= client.HasDns && MayLackRoute(client.Endpoint);
             Open(container);
         }
@@ -213,6 +219,16 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
         RenewIfDue();
     }
 
+    private void ReadHostResolver() => server.HostResolver = HostResolver.Find(path => ContainerFiles.Read("/", path));
+
+    private void SetClients(Container container, ImmutableArray<Client> clients)
+    {
+        container.SetClients(clients);
+        container.Resolver.MayUseHostResolver = clients.Any(c => c.UsesHostResolver);
+        if (container.Resolver.MayUseHostResolver)
+            ReadHostResolver();
+    }
+
     /// <summary>Returns whether the endpoint gives its container no IPv4 default route.</summary>
     private bool MayLackRoute(EndpointState endpoint) =>
         _view.Networks[endpoint.Network].Spec is not { IsIsolated: false, Internal: false } network
@@ -226,7 +242,7 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
         _pending.Remove(client);
         if (client.Container is not { } container)
             return;
-        container.SetClients(container.Clients.Remove(client));
+        SetClients(container, container.Clients.Remove(client));
         if (!container.Clients.IsEmpty)
             return;
         _containersByInode.Remove(container.Sandbox.Inode);
@@ -285,6 +301,9 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
         public Container? Container { get; set; }
 
         public string? Error { get; set; }
+
+        /// <inheritdoc cref="ContainerResolver.MayUseHostResolver"/>
+        public bool UsesHostResolver { get; set; }
 
         public bool IsStarting => Error is null && Stopwatch.GetElapsedTime(_created) < CreationTimeout;
     }

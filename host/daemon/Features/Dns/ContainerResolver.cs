@@ -25,7 +25,7 @@ internal sealed class ContainerResolver(DnsServer server, ContainerSockets socke
     private static readonly TimeSpan MaxCaptureRetryDelay = TimeSpan.FromMinutes(5);
 
     private readonly Lock _captureLock = new();
-    private readonly ResolvConfReader _resolvConf = new(inode);
+    private readonly ResolvConfReader _resolvConf = new(inode) { DetectsServer = !isDocker };
     private readonly List<DnsListener> _capturing = [];
     private DnsCapture? _capture;
     private DnsListener? _fallback;
@@ -46,6 +46,9 @@ internal sealed class ContainerResolver(DnsServer server, ContainerSockets socke
 
     /// <summary>Whether the container may have no route to its DNS servers.</summary>
     public bool MayLackRoute { get; set; }
+
+    /// <summary>Whether it is a container of Podman that may resolve external names.</summary>
+    public bool MayUseHostResolver { get; set; }
 
     /// <summary>The reason why queries are not captured, or null.</summary>
     public string? CaptureError { get; private set; }

@@ -89,7 +89,7 @@ internal sealed class DnsConnection(
             var route = Route(container?.Settings) ?? Route(await container!.ReadSettings())!.Value;
             if (route.Server is { } server)
             {
-                await Relay(query, server, route.KeepsSource);
+                await Relay(query, new(server, DnsCapture.Port), route);
                 return true;
             }
 
@@ -114,17 +114,19 @@ internal sealed class DnsConnection(
             );
     }
 
-    private async Task Relay(byte[] query, Ip server, bool keepsSource)
+    private async Task Relay(byte[] query, SocketEnd server, QueryRoute route)
     {
         if (_upstream is null)
         {
-            var relay = container!.Sockets.CreateTcpRelay(server.Family);
+            var relay = route.IsOnHost
+                ? new Socket(server.ToEndPoint().AddressFamily, SocketType.Stream, ProtocolType.Tcp)
+                : container!.Sockets.CreateTcpRelay(server.Address.Family);
             try
             {
                 relay.NoDelay = true;
-                if (keepsSource)
+                if (route.KeepsSource)
                     relay.Bind((_client with { Port = 0 }).ToEndPoint());
-                await relay.ConnectAsync(new SocketEnd(server, DnsCapture.Port).ToEndPoint(), _idle.Token);
+                await relay.ConnectAsync(server.ToEndPoint(), _idle.Token);
                 _upstream = new(relay, ownsSocket: true);
             }
             catch

@@ -60,6 +60,9 @@ internal sealed class DnsGate(DnsServer dns, ContainerSockets sockets, bool isDo
                 : dns.Podman is { } podman && Endpoints.Any(podman.IsPending)
         );
 
+    /// <summary>Whether Podman reports that the container has <c>--dns</c>.</summary>
+    public bool HasOwnServers => dns.Podman is { } podman && Endpoints.Any(podman.HasOwnServers);
+
     private ReadModels Models => dns.Models;
 
     private DnsPolicyState State => Models.Dns.Policy;

@@ -10,7 +10,13 @@ namespace IpvlanActors.Daemon.Features.Dns;
 /// <param name="Length">The length of the response to send, or 0 for none.</param>
 /// <param name="Server">The server to relay the query to instead, or null.</param>
 /// <param name="KeepsSource">Whether the client chose that server, so that its source address is valid for it.</param>
-internal readonly record struct QueryRoute(int Length, Ip? Server = null, bool KeepsSource = false);
+/// <param name="IsOnHost">Whether to relay from the host's namespace instead of the container's.</param>
+internal readonly record struct QueryRoute(
+    int Length,
+    Ip? Server = null,
+    bool KeepsSource = false,
+    bool IsOnHost = false
+);
 
 /// <summary>Serves DNS over UDP and TCP at one address, either inside a container or on the host.</summary>
 internal sealed class DnsListener : IDisposable
@@ -136,14 +142,26 @@ internal sealed class DnsListener : IDisposable
         var protocol = isTcp ? PortProtocol.Tcp : PortProtocol.Udp;
         var server = _container.FindServer(protocol, isTcp ? TcpEnd : UdpEnd, client);
         var isRestricted = _container.Gate.IsRestricted;
-        if (settings is null && (isRestricted || server == ContainerResolver.Address))
+        var host = isRestricted ? null : FindHostResolver(server);
+        if (settings is null && (isRestricted || host is not null || server == ContainerResolver.Address))
             return null;
+        if (host is not null && host.Serves(settings!) && !_container.Gate.HasOwnServers)
+            return new(length, host.Address, IsOnHost: true);
         var route =
             server == ContainerResolver.Address
                 ? new QueryRoute(length, settings!.Upstream)
                 : new(length, server, KeepsSource: !client.Address.IsLoopback);
         return isRestricted ? ApplyPolicy(route, query, response, protocol, settings!) : route;
     }
+
+    /// <summary>Returns the host's resolver if Podman may have replaced it with this server, or null.</summary>
+    private HostResolver? FindHostResolver(Ip? server) =>
+        _container!.MayUseHostResolver
+        && _server.HostResolver is { } host
+        && server is { } address
+        && host.Substitutes.Contains(address)
+            ? host
+            : null;
 
     private QueryRoute ApplyPolicy(
         QueryRoute route,
@@ -192,8 +210,8 @@ internal sealed class DnsListener : IDisposable
     {
         switch (Route(client, query, response, isTcp: false, settings))
         {
-            case { Server: { } server } route:
-                _relay!.Send(client, server, query, route.KeepsSource);
+            case { Server: not null } route:
+                _relay!.Send(client, route, query);
                 return 0;
             case { } route:
                 return route.Length;

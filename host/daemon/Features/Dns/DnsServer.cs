@@ -17,6 +17,9 @@ internal sealed partial class DnsServer(ReadModels models, int rateLimit, Action
 
     public PodmanObserver? Podman { get; init; }
 
+    /// <summary>The host's loopback resolver, or null. It is read only while Podman has containers.</summary>
+    public HostResolver? HostResolver { get; set; }
+
     public DatagramServer Datagrams { get; } = new("dns", DnsResponseWriter.MaxUdpSize, onError);
 
     /// <summary>The number of queries per second from each client, or 0 for no limit.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using IpvlanActors.Domain.Policy;
+using IpvlanActors.Netlink.Dns;
 using IpvlanActors.Netlink.Namespaces;
 
 namespace IpvlanActors.Daemon.Features.Dns;
@@ -20,11 +21,18 @@ internal sealed record ResolvConf(ImmutableArray<string> SearchDomains, Ip? Upst
     /// <summary>The servers for external names. ipvland's and Docker's own are omitted.</summary>
     public ImmutableArray<NameServer> Servers { get; init; } = [];
 
-    /// <summary>Reads the host's servers. It omits IPv6 zones. Without any, resolvers use 127.0.0.1.</summary>
+    /// <summary>Whether the container itself listens on UDP port 53.</summary>
+    public bool IsOfServer { get; init; }
+
+    /// <summary>Reads the host's servers. Without any, resolvers use 127.0.0.1.</summary>
     public static ImmutableArray<Ip> ReadHostServers() =>
-        ParseNameServers(ContainerFiles.Read("/", "/etc/resolv.conf")?.Replace('%', ' ') ?? "") is [_, ..] servers
-            ? [.. servers.Select(s => s.Address)]
+        ParseAddresses(ContainerFiles.Read("/", "/etc/resolv.conf")) is [_, ..] servers
+            ? servers
             : [Ip.Parse("127.0.0.1")];
+
+    /// <summary>Returns the servers in one of the host's files, without their IPv6 zones.</summary>
+    public static ImmutableArray<Ip> ParseAddresses(string? text) =>
+        [.. ParseNameServers(text?.Replace('%', ' ') ?? "").Select(s => s.Address)];
 
     /// <param name="readHostFiles">Returns the host's files. Called only if 127.0.0.153 is the only server.</param>
     public static ResolvConf Parse(string text, Func<IEnumerable<string>> readHostFiles)
@@ -101,6 +109,9 @@ internal sealed class ResolvConfReader(ulong inode)
     private (ResolvConf? Settings, long Time) _last;
     private string? _root;
 
+    /// <summary>Whether to determine <see cref="ResolvConf.IsOfServer"/>.</summary>
+    public bool DetectsServer { get; init; }
+
     /// <summary>The settings, or null if they have not been read recently.</summary>
     public ResolvConf? Current
     {
@@ -126,7 +137,10 @@ internal sealed class ResolvConfReader(ulong inode)
 
     private ResolvConf Refresh()
     {
-        var settings = ResolvConf.Parse(ReadText(), ReadHostFiles);
+        var settings = ResolvConf.Parse(ReadText(), ReadHostFiles) with
+        {
+            IsOfServer = DetectsServer && _root is { } root && ContainerFiles.HasUdpSocket(root, DnsCapture.Port),
+        };
         lock (_lock)
             _last = (settings, Stopwatch.GetTimestamp());
         return settings;

@@ -9,7 +9,7 @@ using IpvlanActors.Runtime.Telemetry;
 namespace IpvlanActors.Daemon.Features.Dns;
 
 /// <summary>
-/// Relays a listener's UDP queries unchanged, from inside the container. Each query has a random source port of its
+/// Relays a listener's UDP queries unchanged, as their routes specify. Each query has a random source port of its
 /// own. Clients have their own timeouts and retries, so this class never retries. All state belongs to the thread of
 /// the <see cref="DatagramServer"/>.
 /// </summary>
@@ -33,15 +33,15 @@ internal sealed class UdpRelay(
     private readonly List<Channel> _idle = [with(MaxIdle)];
     private bool _isDisposed;
 
-    /// <summary>Sends a query to a server. Call it on the server's thread.</summary>
-    /// <param name="keepsSource">Whether to send from the client's address, which source routing may depend on.</param>
-    public void Send(SocketEnd client, Ip server, ReadOnlySpan<byte> query, bool keepsSource)
+    /// <summary>Sends a query to its route's server. Call it on the thread of <see cref="DatagramServer"/>.</summary>
+    public void Send(SocketEnd client, QueryRoute route, ReadOnlySpan<byte> query)
     {
         if (_isDisposed)
             return;
+        var server = route.Server!.Value;
         if (_pending.Count >= MaxPending)
             Abandon(_pending.First!.Value); // A dead server must not block the queries to the client's next one.
-        if ((TakeIdle(server.Family) ?? Open(server.Family)) is not { } channel)
+        if ((TakeIdle(server.Family, route.IsOnHost) ?? Open(server.Family, route.IsOnHost)) is not { } channel)
         {
             Reject(client);
             return;
@@ -49,7 +49,7 @@ internal sealed class UdpRelay(
 
         (channel.Client, channel.Id, channel.Sent) = (client, BitConverter.ToUInt16(query), Stopwatch.GetTimestamp());
         _pending.AddLast(channel.Node);
-        if (channel.Socket.TrySend(keepsSource ? client.Address : null, new(server, DnsCapture.Port), query))
+        if (channel.Socket.TrySend(route.KeepsSource ? client.Address : null, new(server, DnsCapture.Port), query))
             return;
         Reject(client);
         Abandon(channel);
@@ -87,12 +87,12 @@ internal sealed class UdpRelay(
 
     private static bool IsSocketFailure(Exception e) => e is IOException or SocketException or ObjectDisposedException;
 
-    private Channel? TakeIdle(IpFamily family)
+    private Channel? TakeIdle(IpFamily family, bool isOnHost)
     {
         for (var i = _idle.Count - 1; i >= 0; i--)
         {
             var channel = _idle[i];
-            if (channel.Socket.Family != family)
+            if (channel.Socket.Family != family || channel.IsOnHost != isOnHost)
                 continue;
             _idle.RemoveAt(i);
             return channel;
@@ -102,12 +102,13 @@ internal sealed class UdpRelay(
     }
 
     /// <summary>Opens and watches a socket, or returns null if that fails.</summary>
-    private Channel? Open(IpFamily family)
+    private Channel? Open(IpFamily family, bool isOnHost)
     {
         RelaySocket? socket = null;
         try
         {
-            var channel = new Channel(socket = sockets.CreateUdpRelay(family));
+            socket = isOnHost ? RelaySocket.Create(family) : sockets.CreateUdpRelay(family);
+            var channel = new Channel(socket) { IsOnHost = isOnHost };
             channel.Registration = datagrams.Watch(socket, () => Receive(channel));
             return channel;
         }
@@ -188,6 +189,8 @@ internal sealed class UdpRelay(
         public RelaySocket Socket { get; }
 
         public LinkedListNode<Channel> Node { get; }
+
+        public bool IsOnHost { get; init; }
 
         public bool IsPending => Node.List is not null;
 

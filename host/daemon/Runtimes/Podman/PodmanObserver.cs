@@ -23,6 +23,7 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
 
     private readonly HashSet<EndpointId> _inspectedAdoptions = [];
     private volatile HostView _inspected = HostView.Empty;
+    private volatile ImmutableHashSet<EndpointId> _withServers = [];
     private Task _healthDue = Task.CompletedTask;
 
     /// <summary>The network mode of each labelled container. It never changes, and Podman's list omits it.</summary>
@@ -84,6 +85,9 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
         && IsOfPodman(endpoint)
         && _inspected.Endpoints.GetValueOrDefault(id) is not { IsJoined: true }
         && File.Exists(socket);
+
+    /// <summary>Returns whether the endpoint's container is known to have <c>--dns</c>.</summary>
+    public bool HasOwnServers(EndpointId id) => _withServers.Contains(id);
 
     /// <exception cref="HttpRequestException">Podman's service failed.</exception>
     public async Task Inspect(bool includesHealth)
@@ -172,9 +176,12 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
         )
         {
             SetHealth(id, null);
+            _withServers = _withServers.Remove(id);
             return;
         }
 
+        if (container.HostConfig?.Dns is [_, ..])
+            _withServers = _withServers.Add(id);
         var discovered = ContainerFacts.Discover(container);
         Models.Discovery.Set(id, discovered, Models.View.Current);
         var (names, result) = (await Complete(api, endpoint, container, view), DockerInspector.GetHealth(container));
