@@ -1,10 +1,10 @@
 using System.Formats.Tar;
 using System.Globalization;
-using System.Security.Cryptography;
-using System.Text;
 using IpvlanActors.Daemon.Enrolment;
+using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
+using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Cli;
 
@@ -18,24 +18,7 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
 {
     private const string Configuration = "etc";
 
-    /// <summary>The attribute of the journal's entry that names the data directory.</summary>
-    private const string DataAttribute = "IPVLAND.data";
-
-    /// <summary>The attribute with the SHA-256 of an entry's content and name, which tar does not protect.</summary>
-    private const string HashAttribute = "IPVLAND.sha256";
-
     private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-
-    public static bool IsArchive(string file)
-    {
-        const int MagicOffset = 257;
-        if (!File.Exists(file))
-            return false;
-        using var stream = File.OpenRead(file);
-        var header = new byte[MagicOffset + 5];
-        stream.ReadAtLeast(header, header.Length, throwOnEndOfStream: false);
-        return header.AsSpan(MagicOffset).SequenceEqual("ustar"u8) && !header.AsSpan().StartsWith("SQLite"u8);
-    }
 
     public JournalBackup Create(string data, string file)
     {
@@ -43,6 +26,10 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
             throw new IOException("a backup cannot be written to standard output. Specify a file.");
         if (Path.Exists(file))
             throw new IOException($"{file} already exists. Specify another file.");
+
+        // The files are read before anything is written, because the archive may be among them.
+        var files = Capture(new EnrolmentStore(data).Folder, EnrolmentStore.FolderName, []);
+        files = Capture(configuration, Configuration, files);
         var staging = Directory.CreateDirectory(
             $"{Path.GetFullPath(file)}.{Guid.NewGuid():N}",
             Private | UnixFileMode.UserExecute
@@ -54,29 +41,19 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
                 Path.Combine(staging.FullName, "archive")
             );
             var journal = JournalBackup.Create(Path.Combine(data, JournalCommand.FileName), copy, progress);
-            using (
-                var stream = new FileStream(
-                    staged,
-                    new FileStreamOptions
-                    {
-                        Mode = FileMode.CreateNew,
-                        Access = FileAccess.Write,
-                        UnixCreateMode = Private,
-                    }
-                )
-            )
+            using (var content = File.OpenRead(copy))
+            using (var stream = CreatePrivate(staged))
             {
-                using (var tar = new TarWriter(stream, leaveOpen: true))
+                var first = new PaxTarEntry(TarEntryType.RegularFile, JournalCommand.FileName)
                 {
-                    Add(tar, copy, JournalCommand.FileName, new() { [DataAttribute] = Path.GetFullPath(data) });
-                    AddAll(tar, new EnrolmentStore(data).Folder, EnrolmentStore.FolderName);
-                    AddAll(tar, configuration, Configuration);
-                }
-
+                    DataStream = content,
+                    Mode = Private,
+                };
+                ArchiveFormat.Write(stream, Path.GetFullPath(data), [first, .. files]);
                 stream.Flush(flushToDisk: true);
             }
 
-            File.Move(staged, file);
+            DurableFile.Rename(staged, file);
             return journal with { File = file, Bytes = new FileInfo(file).Length };
         }
         finally
@@ -93,17 +70,17 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
         var suffix = $".before-restore-{now.ToString("yyyyMMdd-HHmmssfff", CultureInfo.InvariantCulture)}";
         try
         {
-            var original = Extract(file, staging);
-            data ??= original;
+            var content = ArchiveFormat.Extract(file, staging);
+            data ??= GetDataDirectory(content, staging, file);
             var result = JournalRestore.Run(
                 Path.Combine(data, JournalCommand.FileName),
                 Path.Combine(staging, JournalCommand.FileName),
                 now,
                 progress
             );
-            RestoreKeys(new(staging), new(data), suffix);
+            RestoreKeys(content, staging, new(data), suffix);
             if (configuration is not null)
-                CopyAll(Path.Combine(staging, Configuration), configuration, suffix);
+                CopyAll(content, staging, Configuration, configuration, suffix);
             else if (Directory.Exists(Path.Combine(staging, Configuration)))
                 note("the configuration was not restored, because --data names another directory than it does.");
             return result;
@@ -114,72 +91,71 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
         }
     }
 
-    private static IEnumerable<string> List(string? directory) =>
-        Directory.Exists(directory)
-            ? Directory
-                .EnumerateFiles(directory, "*", SearchOption.AllDirectories)
-                .Where(path =>
-                    File.Exists(new FileInfo(path).ResolveLinkTarget(returnFinalTarget: true)?.FullName ?? path)
-                )
-                .Select(path => Path.GetRelativePath(directory, path))
-                .Where(name => !name.Contains(".before-restore-", StringComparison.Ordinal))
-            : [];
-
-    private static void AddAll(TarWriter tar, string? directory, string folder)
-    {
-        foreach (var name in List(directory))
-            Add(tar, Path.Combine(directory!, name), $"{folder}/{name}", []);
-    }
-
-    private static void Add(TarWriter tar, string path, string name, Dictionary<string, string> attributes)
-    {
-        using var content = File.OpenRead(path);
-        attributes[HashAttribute] = GetHash(name, content);
-        content.Position = 0;
-        tar.WriteEntry(
-            new PaxTarEntry(TarEntryType.RegularFile, name, attributes)
+    private static FileStream CreatePrivate(string path) =>
+        new(
+            path,
+            new FileStreamOptions
             {
-                DataStream = content,
-                Mode = File.GetUnixFileMode(content.SafeFileHandle),
+                Mode = FileMode.CreateNew,
+                Access = FileAccess.Write,
+                UnixCreateMode = Private,
             }
         );
-    }
 
-    private static string GetHash(string name, Stream content) =>
-        Convert.ToHexStringLower(SHA256.HashData([.. SHA256.HashData(content), .. Encoding.UTF8.GetBytes(name)]));
+    /// <summary>Accepts a path that has no checksum only if the configuration or a journal confirms it.</summary>
+    private static string GetDataDirectory(ArchiveContent content, string staging, string file) =>
+        content.IsDataVerified
+        || File.Exists(Path.Combine(content.Data, JournalCommand.FileName))
+        || content
+            .Entries.Where(e => e.Name.EndsWith(".conf", StringComparison.Ordinal))
+            .SelectMany(e => File.ReadAllText(Path.Combine(staging, e.Name)).Split(['"', '=', ' ', '\r', '\n']))
+            .Contains(content.Data)
+        || content.Data == DaemonSettings.GetConfiguredDataDirectory()
+            ? content.Data
+            : throw new IOException(
+                $"{file} names the data directory {content.Data}, but its configuration does not. Nothing was "
+                    + "changed. Specify the directory with --data."
+            );
 
-    /// <returns>The data directory that was backed up.</returns>
-    private static string Extract(string file, string staging)
+    /// <summary>Adds a directory with its files, but without earlier backups.</summary>
+    private List<TarEntry> Capture(string? directory, string folder, List<TarEntry> entries)
     {
-        try
+        if (!Directory.Exists(directory))
+            return entries;
+        var bytes = entries.Sum(e => e.Length + ArchiveFormat.HeaderBytes);
+        var paths = Directory.EnumerateFileSystemEntries(directory, "*", SearchOption.AllDirectories);
+        foreach (var path in paths.Prepend(directory))
         {
-            TarFile.ExtractToDirectory(file, staging, overwriteFiles: false);
-            using var tar = new TarReader(File.OpenRead(file));
-            string? data = null;
-            while (tar.GetNextEntry() is { } entry)
+            var name = Path.GetRelativePath(directory, path);
+            var target = new FileInfo(File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path);
+            if (!Path.Exists(target.FullName) || name.Contains(".before-restore-", StringComparison.Ordinal))
+                continue;
+            if (ArchiveFormat.IsArchive(target.FullName))
             {
-                var attributes = (entry as PaxTarEntry)?.ExtendedAttributes;
-                if (
-                    attributes?.GetValueOrDefault(HashAttribute) != GetHash(entry.Name, entry.DataStream ?? Stream.Null)
-                )
-                {
-                    throw new InvalidDataException($"{entry.Name} does not match its checksum");
-                }
-
-                data ??= attributes?.GetValueOrDefault(DataAttribute);
+                note($"the backup omits {path}, which is an archive itself.");
+                continue;
             }
 
-            return data ?? throw new InvalidDataException("it has no journal");
+            if ((bytes += ArchiveFormat.HeaderBytes + (target.Exists ? target.Length : 0)) > ArchiveFormat.MaxFileBytes)
+            {
+                throw new IOException(
+                    $"{path} takes the keys and the configuration past {ArchiveFormat.MaxFileBytes >> 20} MiB. Move "
+                        + $"large files out of {directory}."
+                );
+            }
+
+            var entry = ArchiveFormat.Capture(path, name == "." ? folder : $"{folder}/{name}");
+            if (entry.EntryType is TarEntryType.RegularFile or TarEntryType.Directory)
+                entries.Add(entry);
         }
-        catch (Exception e) when (e is InvalidDataException or EndOfStreamException or FormatException)
-        {
-            throw new IOException($"{file} is not a usable backup ({e.Message}). Nothing was changed.", e);
-        }
+
+        return entries;
     }
 
     /// <summary>Keeps the present files if they are this host's, because they may have been renewed since.</summary>
-    private void RestoreKeys(EnrolmentStore saved, EnrolmentStore present, string suffix)
+    private void RestoreKeys(ArchiveContent content, string staging, EnrolmentStore present, string suffix)
     {
+        var saved = new EnrolmentStore(staging);
         if (
             File.Exists(present.RecordPath)
             && AreEqual(saved.KeyPath, present.KeyPath)
@@ -196,8 +172,11 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
         }
 
         // The other files have no effect without the record, so it comes last.
-        foreach (var name in List(saved.Folder).OrderBy(name => name == Path.GetFileName(saved.RecordPath)))
-            present.Write(Path.Combine(present.Folder, name), File.ReadAllText(Path.Combine(saved.Folder, name)));
+        var record = Path.GetRelativePath(staging, saved.RecordPath);
+        if (Directory.Exists(saved.Folder))
+            Directory.CreateDirectory(present.Folder, Private | UnixFileMode.UserExecute);
+        content = content with { Entries = [.. content.Entries.OrderBy(e => e.Name == record)] };
+        CopyAll(content, staging, EnrolmentStore.FolderName, present.Folder, suffix);
     }
 
     private static bool IsRetired(EnrolmentStore saved, EnrolmentStore present)
@@ -213,20 +192,51 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
         }
     }
 
-    private void CopyAll(string from, string to, string suffix)
+    /// <summary>Installs the entries of one of the archive's folders. Existing directories keep their owners.</summary>
+    private void CopyAll(ArchiveContent content, string staging, string folder, string to, string suffix)
     {
-        foreach (var name in List(from).Where(name => !AreEqual(Path.Combine(from, name), Path.Combine(to, name))))
+        foreach (var entry in content.Entries.Cast<PosixTarEntry>().Where(e => e.Name.Split('/')[0] == folder))
         {
-            var target = Path.Combine(to, name);
+            var (source, target) = (Path.Combine(staging, entry.Name), to + entry.Name[folder.Length..]);
+            if (Directory.Exists(target) || AreEqual(source, target))
+                continue;
+            if (entry.EntryType == TarEntryType.Directory)
+            {
+                SetOwner(Directory.CreateDirectory(target).FullName, entry);
+                continue;
+            }
+
             Directory.CreateDirectory(Path.GetDirectoryName(target)!);
+            using var file = CreatePrivate($"{target}{suffix}.new");
+            file.Write(File.ReadAllBytes(source));
+            SetOwner(file.Name, entry);
+            file.Flush(flushToDisk: true);
             if (File.Exists(target))
             {
                 File.Move(target, target + suffix);
                 note($"the previous {target} is kept as {target}{suffix}.");
             }
 
-            File.Copy(Path.Combine(from, name), target);
+            File.Move(file.Name, target);
+            file.Flush(flushToDisk: true); // Commits the renames on ext4, XFS and btrfs.
         }
+    }
+
+    /// <summary>Prefers names, because another machine may use the same IDs for other users and groups.</summary>
+    private void SetOwner(string path, PosixTarEntry entry)
+    {
+        if (Environment.IsPrivilegedProcess)
+        {
+            var user = entry.UserName.Length > 0 ? FileOwners.FindUser(entry.UserName) : (uint)entry.Uid;
+            var group = entry.GroupName.Length > 0 ? FileOwners.FindGroup(entry.GroupName) : (uint)entry.Gid;
+            FileOwners.Change(path, user, group);
+            if (user is null || group is null)
+                note(
+                    $"this machine lacks the owner {entry.UserName}:{entry.GroupName} of {entry.Name}, so root has it."
+                );
+        }
+
+        File.SetUnixFileMode(path, entry.Mode);
     }
 
     private static bool AreEqual(string first, string second) =>

@@ -166,7 +166,7 @@ internal sealed class JournalCommand(TextWriter output, TextWriter error, Progre
     private int Restore(ParseResult parsed)
     {
         var file = parsed.GetRequiredValue(_syntax.BackupFile);
-        var result = HostArchive.IsArchive(file)
+        var result = ArchiveFormat.IsArchive(file)
             ? OpenArchive(parsed).Restore(file, parsed.GetValue(_data))
             : JournalRestore.Run(GetJournalPath(parsed), file, DateTimeOffset.UtcNow, progress);
         CreatePrinter(parsed).Print(result);
