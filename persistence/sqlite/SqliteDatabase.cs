@@ -29,6 +29,12 @@ public sealed class SqliteDatabase : IDisposable
     public string? WriteFailure => _file.WriteFailure;
 
     /// <summary>
+    /// The position after which events are readable but not on disk yet, or <see cref="long.MaxValue"/> if there are
+    /// none. A reader must not publish those, and reads this property after the events.
+    /// </summary>
+    public long DurableLimit => _file.DurableLimit;
+
+    /// <summary>
     /// Raised once a write by this process is durable and readable. Handlers run on the writer thread, so they must be
     /// fast and must not throw.
     /// </summary>
@@ -74,13 +80,19 @@ public sealed class SqliteDatabase : IDisposable
     public Task ProbeAfterFailure() => _file.ProbeAfterFailure();
 
     /// <summary>
-    /// Reads up to max events after a position in the file's write order. A single writer assigns positions, so once
-    /// one is visible, no lower one can appear.
+    /// Reads up to max durable events after a position in the file's write order. A single writer assigns positions, so
+    /// once one is visible, no lower one can appear.
     /// </summary>
-    public Task<List<JournalRow>> ReadAfter(long ordering, int max) => _file.Read(c => c.ReadAfter(ordering, max));
+    public Task<List<JournalRow>> ReadAfter(long ordering, int max) =>
+        _file.Read(c =>
+        {
+            var (rows, limit) = (c.ReadAfter(ordering, max), DurableLimit);
+            rows.RemoveAll(row => row.Ordering > limit);
+            return rows;
+        });
 
-    /// <summary>Returns the highest journal position ever assigned, including deleted events, or 0 if none.</summary>
-    public Task<long> MaxOrdering() => _file.Read(c => c.MaxOrdering());
+    /// <summary>Returns the highest durable journal position, including deleted events, or 0 if none.</summary>
+    public Task<long> MaxOrdering() => _file.Read(c => Math.Min(c.MaxOrdering(), DurableLimit));
 
     /// <summary>Reads up to max events of one persistence ID in order, starting at a sequence number.</summary>
     public Task<List<JournalRow>> ReadStream(string persistenceId, long fromSequenceNr, int max) =>

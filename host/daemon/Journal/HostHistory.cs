@@ -72,7 +72,7 @@ internal sealed class HostHistory(string path) : IHistory
         RunScan(() => PastStateReader.ReadEndpoints(path, at, cancellationToken));
 
     public Task<EventPage> FindEvents(EventSearch search, CancellationToken cancellationToken) =>
-        RunScan(() => FindPage(path, search, cancellationToken));
+        RunScan(() => FindPage(_database, search, cancellationToken));
 
     public JournalChange ToChange(RecordedEvent recorded) => CreateChange(recorded);
 
@@ -81,10 +81,17 @@ internal sealed class HostHistory(string path) : IHistory
     /// </summary>
     public static JournalChange ConvertEntry(JournalEntry entry) => CreateChange(CreateRecord(entry, entry.Network));
 
-    public static EventPage FindPage(string path, EventSearch search, CancellationToken cancellationToken)
+    public static EventPage FindPage(SqliteDatabase database, EventSearch search, CancellationToken cancellationToken)
     {
-        var page = ToPage(EventFinder.Find(path, search, cancellationToken));
-        return page with { Events = EventDetails.Add(path, page.Events) };
+        var (found, limit) = (EventFinder.Find(database.Path, search, cancellationToken), database.DurableLimit);
+        if (found.Position > limit)
+        {
+            var durable = found.Events.Where(e => e.Entry.Row.Ordering <= limit);
+            found = found with { Events = [.. durable], Position = limit, HasMore = false };
+        }
+
+        var page = ToPage(found);
+        return page with { Events = EventDetails.Add(database.Path, page.Events) };
     }
 
     /// <summary>Converts found events, and ends the page early if they are large.</summary>

@@ -53,7 +53,7 @@ internal sealed class SqliteRegistryHistory(string path) : IRegistryHistory
         HostHistory.RunScan(() => PastStateReader.ReadRegistry(path, at, cancellationToken));
 
     public Task<EventPage> FindEvents(EventSearch search, CancellationToken cancellationToken) =>
-        HostHistory.RunScan(() => HostHistory.FindPage(path, search, cancellationToken));
+        HostHistory.RunScan(() => HostHistory.FindPage(_database, search, cancellationToken));
 
     public void Dispose() => _database.Dispose();
 

@@ -42,6 +42,8 @@ internal sealed class DatabaseFile
 
     public DiskMonitor Disk => _writer.Disk;
 
+    public long DurableLimit => _writer.DurableLimit;
+
     public string? WriteFailure => _writer.WriteFailure;
 
     public Task ProbeAfterFailure() => _writer.ProbeAfterFailure();

@@ -24,6 +24,9 @@ internal sealed class WriteConnection : IDisposable
     /// <summary>The connection itself, for the tables of a plugin that extends this one.</summary>
     public SqliteConnection Sqlite => _connection;
 
+    /// <summary>The number of rows that this connection has changed. It wraps around.</summary>
+    public int TotalChanges => raw.sqlite3_total_changes(_connection.Handle);
+
     /// <summary>Whether a transaction is open. SQLite may roll back automatically, such as on a full disk.</summary>
     private bool InTransaction => raw.sqlite3_get_autocommit(_connection.Handle) == 0;
 
@@ -75,6 +78,8 @@ internal sealed class WriteConnection : IDisposable
         _connection.Execute($"PRAGMA synchronous = {Connection.FormatNumber(level)}");
         _isProvisional = isProvisional;
     }
+
+    public long MaxOrdering() => (long)GetStatement(Schema.MaxOrdering).ExecuteScalar()!;
 
     public void Begin() => GetStatement("BEGIN IMMEDIATE").ExecuteNonQuery();
 

@@ -25,12 +25,16 @@ internal sealed class Writer(string path, SqliteSettings settings)
     private long _provisionalCommits;
     private long _rows;
     private long _failures;
+    private long _durableLimit = long.MaxValue;
 
     /// <summary>Raised on the writer thread when events may have been added, after their jobs have completed.</summary>
     public event Action? Written;
 
     /// <summary>Whether the file and its tables have been created and can be read.</summary>
     public bool HasOpened => _hasOpened;
+
+    /// <inheritdoc cref="SqliteDatabase.DurableLimit"/>
+    public long DurableLimit => Volatile.Read(ref _durableLimit);
 
     /// <inheritdoc cref="SqliteDatabase.WriteFailure"/>
     public string? WriteFailure => _writeFailure;
@@ -208,9 +212,16 @@ internal sealed class Writer(string path, SqliteSettings settings)
             return;
 
         connection.Begin();
+        if (isProvisional && _durableLimit == long.MaxValue)
+            Volatile.Write(ref _durableLimit, connection.MaxOrdering());
+        var changes = connection.TotalChanges;
         foreach (var job in jobs)
             RunJob(connection, job);
         connection.Commit();
+
+        // SQLite does not sync a transaction that has changed nothing.
+        if (!isProvisional && connection.TotalChanges != changes)
+            Volatile.Write(ref _durableLimit, long.MaxValue);
         Interlocked.Increment(ref _commits);
         if (isProvisional)
             Interlocked.Increment(ref _provisionalCommits);
@@ -320,7 +331,9 @@ internal sealed class Writer(string path, SqliteSettings settings)
             job.Complete(job.Failure);
         }
 
+        var isProvisional = _group.TrueForAll(j => j.IsProvisional);
         _group.Clear();
-        Written?.Invoke();
+        if (!isProvisional)
+            Written?.Invoke();
     }
 }

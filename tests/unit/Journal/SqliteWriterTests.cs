@@ -40,6 +40,25 @@ public class SqliteWriterTests : SqliteTestBase
         Assert.Equal([2L, 1L, 2L], levels);
     }
 
+    [Fact]
+    public async Task Provisional_event_is_hidden_from_followers_until_a_later_write_is_synced()
+    {
+        using var database = SqliteDatabase.Open(Database);
+        await Write(database, "a", 1, 1);
+        var job = Events("b", 1, 1);
+        await database.File.Write(new("b", 1, 0, job.Run, default) { IsProvisional = true });
+        await database.File.Write(new(null, 1, 0, static _ => { }, default));
+
+        Assert.Equal(2, SqliteJournalFile.Read(Database).Count());
+        Assert.Equal(1, await database.MaxOrdering());
+        Assert.Single(await database.ReadAfter(0, 10));
+
+        await Write(database, "a", 2, 2);
+
+        Assert.Equal(3, await database.MaxOrdering());
+        Assert.Equal(3, (await database.ReadAfter(0, 10)).Count);
+    }
+
     /// <summary>
     /// Simulates a power failure: the write-ahead log has not been checkpointed, and its index is missing.
     /// </summary>
