@@ -55,6 +55,21 @@ public static class MacRules
         return candidates.OfType<string>().Distinct();
     }
 
+    /// <summary>
+    /// Returns whether two networks may be one segment, in which a MAC address must be unique. They are separate if one
+    /// has NAT, or if their parents are different VLANs or different links that this host has.
+    /// </summary>
+    /// <param name="one">A network, or null if this host does not have it yet.</param>
+    public static bool ShareSegment(HostNetworkState? one, HostNetworkState? other, ObservedKernel kernel)
+    {
+        if (one?.Spec?.HasNat == true || other?.Spec?.HasNat == true)
+            return one?.Network == other?.Network;
+        return one?.Parent is not { Made: not ParentKind.Container } a
+            || other?.Parent is not { Made: not ParentKind.Container } b
+            || a.Name == b.Name
+            || (a.Vlan == b.Vlan && (kernel.Link(a.Name) is null || kernel.Link(b.Name) is null));
+    }
+
     /// <summary>Returns an address that no other endpoint can have, because its ID is random.</summary>
     public static string GetUnique(EndpointId endpoint, NetworkSpec network) =>
         DeriveTemporary(network, endpoint.Value);

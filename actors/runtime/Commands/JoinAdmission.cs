@@ -125,7 +125,8 @@ internal sealed class JoinAdmission
         lock (_lock)
         {
             var claim = ticket.Claim with { Mac = mac };
-            if (claim.HasMacConflict(Claims.Where(c => _macs.GetSegment(c.Network) == _macs.GetSegment(claim.Network))))
+            var others = Claims.Where(c => MacChooser.ShareSegment(c.Network, claim.Network, _context.Models));
+            if (claim.HasMacConflict(others))
                 return false;
             ticket.Claim = claim;
             return true;

@@ -2,20 +2,22 @@ using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Commands;
+using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Macvlan;
 
-/// <summary>Gives each macvlan endpoint a MAC address that no other endpoint in the cluster has. Thread-safe.</summary>
+/// <summary>Gives each macvlan endpoint a MAC address that no other endpoint in its segment has. Thread-safe.</summary>
 /// <remarks>
 /// Each host's journal is the authority for its own endpoints. The directory and the <see cref="MacClaims"/> only name
-/// the hosts to ask. A join holds an address on its own host before it claims it from the registry's host, so the later
-/// of two claimants finds the earlier. A NAT network is a segment of its own on each host, so a fixed address there
-/// needs no other host.
+/// the hosts to ask, and a reachable host whose feed is not current is always asked. A join holds an address on its own
+/// host before it claims it from the registry's host, so the later of two claimants finds the earlier. A NAT network is
+/// a segment of its own on each host, so a fixed address there needs no other host.
 /// </remarks>
 internal sealed class MacChooser
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RegistrationTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan BusyDelay = TimeSpan.FromMilliseconds(50);
 
     private readonly CommandContext _context;
@@ -28,22 +30,24 @@ internal sealed class MacChooser
         context.Node.Queries.Register<MacQuery, MacReply>(
             async (query, _) =>
                 query.Claimant is { } host
-                    ? new MacReply("", Claim(query.Mac, host))
-                    : new MacReply(
-                        IsHeld(query.Mac) ? "a starting container" : await FindHolder(query.Mac, null) ?? "",
-                        []
-                    )
+                    ? new MacReply("", [.. Claim(query.Mac, host).Union(FindListed(query)).Where(IsReachable)])
+                    : new MacReply(IsHeld(query) ? "a starting container" : await FindHolder(query) ?? "", [])
         );
 
-        bool IsHeld(string mac) => getClaims().Any(c => c.Mac == mac && GetSegment(c.Network) is null);
+        bool IsHeld(MacQuery query) => getClaims().Any(c => c.Mac == query.Mac && Concerns(query, c.Network));
     }
 
     private ReadModels Models => _context.Models;
 
     private TimeSpan Now => _context.Node.Clock.GetElapsedTime(0);
 
-    /// <summary>Returns the network if it has NAT, or null for the LAN. An address is unique in its segment.</summary>
-    public NetworkId? GetSegment(NetworkId network) => Models.GetSpec(network) is { HasNat: true } ? network : null;
+    /// <inheritdoc cref="MacRules.ShareSegment"/>
+    public static bool ShareSegment(NetworkId first, NetworkId second, ReadModels models) =>
+        MacRules.ShareSegment(
+            models.View.Current.Networks.GetValueOrDefault(first),
+            models.View.Current.Networks.GetValueOrDefault(second),
+            models.Kernel.Current.Observed
+        );
 
     /// <param name="name">The endpoint's name. An existing endpoint with that name keeps its address.</param>
     /// <param name="tryHold">Replaces the address that the join holds, unless another join holds the new one.</param>
@@ -103,15 +107,18 @@ internal sealed class MacChooser
             await RemoveIfDead(request.Network, endpoint);
         network = Models.View.Current.Networks.GetValueOrDefault(request.Network) ?? network;
 
-        var (cluster, segment) = (Models.Catalogue.Current.Cluster, GetSegment(request.Network));
+        var isLocal = network.Spec!.HasNat;
+        if (!isLocal && await WaitForCluster() is { } unconfirmed)
+            return (null, unconfirmed);
+        var cluster = Models.Catalogue.Current.Cluster;
         foreach (var mac in MacRules.GetCandidates(request, network, cluster, _context.Node.Host))
         {
+            var query = new MacQuery(mac, Claimant: null) { Network = request.Network };
             var holder =
                 !tryHold(mac) ? "a starting container on this host. Use another address"
-                : await FindHolder(mac, segment) is { } local
-                    ? $"{local} on this host. Remove it, or use another address"
-                : segment is not null ? null
-                : await FindRemoteHolder(mac);
+                : await FindHolder(query) is { } local ? $"{local} on this host. Remove it, or use another address"
+                : isLocal ? null
+                : await FindRemoteHolder(query);
             if (holder is null)
                 return (mac, null);
             tryHold(null);
@@ -122,13 +129,43 @@ internal sealed class MacChooser
         return (MacRules.GetUnique(request.Endpoint, network.Spec!), null);
     }
 
-    /// <summary>Describes the local endpoint that has the address in a segment, or returns null.</summary>
-    private async Task<string?> FindHolder(string mac, NetworkId? segment)
+    /// <summary>
+    /// Waits until a host that has just started has reached the registry, or has found that it cannot. Until then, it
+    /// knows neither the other hosts nor their new containers.
+    /// </summary>
+    private async Task<Refusal?> WaitForCluster()
+    {
+        await Models.Confirmation.Current;
+        if (Models.Catalogue.Current.Hosts.Count > 1)
+        {
+            await Models.WaitUntil(
+                () => !Models.Registration.Current.IsPending || Models.IsRegistryDown,
+                RegistrationTimeout
+            );
+        }
+
+        return Models.Registration.Current.IsAwaitingConfirmation ? Models.Fence : null;
+    }
+
+    /// <summary>Returns whether a network is in the query's segment. Version 1.2 asks about the whole LAN.</summary>
+    private bool Concerns(MacQuery query, NetworkId network) =>
+        query.Network is { } asked
+            ? ShareSegment(asked, network, Models)
+            : Models.GetSpec(network) is not { HasNat: true };
+
+    private bool IsReachable(HostId host) => !Models.IsHostStale(host);
+
+    private IEnumerable<HostId> FindListed(MacQuery query) =>
+        Models.Directory.Current.FindByMac(query.Mac).Where(e => Concerns(query, e.Network)).Select(e => e.Host);
+
+    /// <summary>Describes the local endpoint that has the address in the query's segment, or returns null.</summary>
+    private async Task<string?> FindHolder(MacQuery query)
     {
         var view = Models.View.Current;
-        var holder = segment is { } network
-            ? view.GetEndpoints(network).FirstOrDefault(e => e.GetMac(view.Networks[network].Spec!) == mac)
-            : view.Endpoints.Values.FirstOrDefault(e => e.Spec.Mac == mac && GetSegment(e.Network) is null);
+        var holder =
+            query.Network is { } network && Models.GetSpec(network) is { HasNat: true } spec
+                ? view.GetEndpoints(network).FirstOrDefault(e => e.GetMac(spec) == query.Mac)
+                : view.Endpoints.Values.FirstOrDefault(e => e.Spec.Mac == query.Mac && Concerns(query, e.Network));
         if (holder is null)
             return null;
         await RemoveIfDead(holder.Network, holder.Endpoint);
@@ -138,7 +175,7 @@ internal sealed class MacChooser
     }
 
     /// <summary>Describes another host's use of the address, with advice, or returns null.</summary>
-    private async Task<string?> FindRemoteHolder(string mac)
+    private async Task<string?> FindRemoteHolder(MacQuery query)
     {
         var (self, cluster) = (_context.Node.Host, Models.Cluster.Current);
         var leader = cluster.IsRegistryHere
@@ -146,17 +183,20 @@ internal sealed class MacChooser
             : cluster.Members.FirstOrDefault(m => m.Address == cluster.Registry)?.Host;
 
         // Containers must start without the registry too. A duplicate then becomes a health condition.
-        var claimed = leader is { } host && !Models.IsRegistryDown ? await Ask(host, new(mac, self)) : null;
-        var listed = Models
-            .Directory.Current.FindByMac(mac)
-            .Where(e => GetSegment(e.Network) is null)
-            .Select(e => e.Host);
-        foreach (var other in listed.Union(claimed?.Claimants ?? []).Where(h => h != self))
+        var claim = query with { Claimant = self };
+        var claimed = leader is { } host && !Models.IsRegistryDown ? await Ask(host, claim) : null;
+        var likely = FindListed(query).Union(claimed?.Claimants ?? []).ToHashSet();
+        var unknown = cluster
+            .Members.Select(m => m.Host)
+            .OfType<HostId>()
+            .Where(h => IsReachable(h) && !DirectoryListing.IsCurrent(h, Models));
+        List<HostId> others = [.. likely.Union(unknown).Where(h => h != self)];
+        foreach (var (other, reply) in others.Zip(await Task.WhenAll(others.Select(h => Ask(h, query)))))
         {
             var name = _context.Node.Queries.GetName(other);
-            if (await Ask(other, new(mac, Claimant: null)) is not { } reply)
+            if (reply is null && likely.Contains(other))
                 return $"host {name}, which is unreachable. If it is gone, run 'ipvlanctl cluster forget {name}'";
-            if (reply.Holder.Length > 0)
+            if (reply is { Holder.Length: > 0 })
                 return $"{reply.Holder} on host {name}. Remove it, or use another address";
         }
 
@@ -165,7 +205,7 @@ internal sealed class MacChooser
 
     private async Task<MacReply?> Ask(HostId host, MacQuery query)
     {
-        for (var start = Now; host == _context.Node.Host || !Models.IsHostStale(host); await Task.Delay(BusyDelay))
+        for (var start = Now; IsReachable(host); await Task.Delay(BusyDelay))
         {
             var reply = await _context.Node.Queries.Ask(host, query, QueryTimeout);
             if (reply.Refusal?.Code != RefusalCodes.Busy || Now - start > QueryTimeout)

@@ -12,7 +12,7 @@ public static class MacConditions
         where own is { IsJoined: true, Spec.Mac: not null }
         from other in models.Directory.Current.FindByMac(own.Spec.Mac!)
         where other.IsJoined && other.Host != models.View.Current.Host.Id && !models.IsHostStale(other.Host)
-        where models.GetSpec(other.Network) is not { HasNat: true }
+        where MacChooser.ShareSegment(own.Network, other.Network, models)
         select HealthCondition.Error(
             HealthCodes.MacDuplicated,
             $"{own.Names.GetDisplayName(own.Name)} has the same MAC address, {other.Mac}, as {other.DisplayName} on "

@@ -173,6 +173,9 @@ internal sealed partial class ScheduleRun
         foreach (var host in members.Where(m => !m.Daemon.Running))
             Report(new("crash", $"the daemon of {host.Name} has exited"));
 
+        foreach (var host in members.Where(m => m.HasRestarted || m == _newest))
+            await RequestTakenMac(host);
+
         // Settling may take longer than an outage may last, so claims come first unless a host has lost its data.
         var isIntact = _machines.TrueForAll(m => m.Damage.Count == 0);
         var hasRecovered =

@@ -35,6 +35,20 @@ public sealed class MacvlanNodeTests : IAsyncLifetime
         Assert.Equal(derived, (await _node.AssertSuccess<EndpointReply>(Join("a", null))).Mac);
     }
 
+    [Fact]
+    public async Task Address_can_repeat_on_another_VLAN_but_not_in_another_network_on_the_same_parent()
+    {
+        await _node.Create("lan", "10.9.0.0/24", Options);
+        await _node.Create("same", "10.8.0.0/24", Options);
+        await _node.Create("iot", "10.7.0.0/24", ("parent", "eth0.30"), ("link", "macvlan"));
+        await _node.AssertSuccess<EndpointReply>(Join("a", Fixed));
+
+        var refusal = await _node.AssertRefusedWithoutChanges(Join("b", Fixed) with { Network = "same" });
+
+        Assert.Contains("in use by endpoint a", refusal.Text, StringComparison.Ordinal);
+        Assert.Equal(Fixed, (await _node.AssertSuccess<EndpointReply>(Join("c", Fixed) with { Network = "iot" })).Mac);
+    }
+
     private JoinEndpointCommand Join(string name, string? mac) =>
         new("lan", _host.Container(name), name, null, null, "eth0") { Spec = new() { Mac = mac } };
 }

@@ -48,7 +48,11 @@ public sealed record CertificateReply(DateTimeOffset? Expires) : IClusterMessage
 
 /// <summary>Asks a host whether it uses a MAC address.</summary>
 /// <param name="Claimant">If set, the query records that host's claim, and asks for the earlier ones instead.</param>
-public sealed record MacQuery(string Mac, HostId? Claimant) : IHostQuery<MacReply>;
+public sealed record MacQuery(string Mac, HostId? Claimant) : IHostQuery<MacReply>
+{
+    /// <summary>The network whose segment is meant, or null for all networks without NAT.</summary>
+    public NetworkId? Network { get; init; }
+}
 
 /// <param name="Holder">A description of the endpoint that has the address, or empty.</param>
 public sealed record MacReply(string Holder, ValueList<HostId> Claimants) : IClusterMessage;

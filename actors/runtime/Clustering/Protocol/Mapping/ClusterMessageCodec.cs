@@ -123,7 +123,11 @@ internal static partial class QueryMapping
 
     public static partial Wire.MacQuery ToProto(MacQuery m);
 
-    public static MacQuery ToDomain(Wire.MacQuery p) => new(p.Mac, p.Claimant.IsEmpty ? null : p.Claimant.ToHostId());
+    public static MacQuery ToDomain(Wire.MacQuery p) =>
+        new(p.Mac, p.Claimant.IsEmpty ? null : p.Claimant.ToHostId())
+        {
+            Network = p.Network.IsEmpty ? null : p.Network.ToNetworkId(),
+        };
 
     public static partial Wire.MacReply ToProto(MacReply m);
 
