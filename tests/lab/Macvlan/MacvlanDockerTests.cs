@@ -130,13 +130,22 @@ public sealed class MacvlanDockerTests(DockerHostFixture fixture) : DockerHostTe
     }
 
     [DockerFact]
-    public async Task Unidentified_containers_get_their_own_MAC_addresses_back_when_they_start_alone()
+    public async Task Containers_keep_their_MAC_addresses_when_dockerd_restarts_unless_one_has_a_sidecar()
     {
         await Docker.RunChecked($"network create -d ipvland --ipam-driver ipvland {Vlan} -o link=macvlan lan");
         await Docker.RunChecked($"run -d --name web --network lan --restart always {Shell}");
         await Docker.RunChecked($"run -d --name db --network lan --restart always {Shell}");
         var before = await Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("db"));
 
+        await Docker.Stop();
+        await Docker.Start();
+        await Eventually.Holds(
+            async () => Assert.Equal(before, await Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("db"))),
+            30,
+            Host
+        );
+
+        await Docker.RunChecked($"create --name sidecar --network container:web {Shell}");
         await Docker.Stop();
         await Docker.Start();
         Assert.Contains(await Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("db")), mac =>

@@ -60,6 +60,28 @@ internal sealed class DockerContainerFiles(string cache)
             && container.AwaitsRestart(ReadHostConfig(directory).RestartPolicy)
         select new StartingContainer(Path.GetFileName(directory), container.Name?.TrimStart('/') ?? "");
 
+    /// <summary>Returns whether another container's start needs one of these to run.</summary>
+    public bool HasDependents(IReadOnlyList<StartingContainer> containers) =>
+        Directory
+            .EnumerateDirectories(GetDirectory())
+            .Where(directory => File.Exists(Path.Combine(directory, ConfigFile)))
+            .Select(ReadHostConfig)
+            .SelectMany(config =>
+                new[] { config.NetworkMode, config.PidMode, config.IpcMode }.Concat(config.Links ?? [])
+            )
+            .Select(reference =>
+                reference?.Split(':') switch
+                {
+                    ["container", var shared] => shared,
+                    [var linked, _] => linked,
+                    _ => "",
+                }
+            )
+            .Any(name =>
+                name.Length > 0
+                && containers.Any(c => c.Name == name.TrimStart('/') || c.Id.StartsWith(name, StringComparison.Ordinal))
+            );
+
     private static DockerHostConfig ReadHostConfig(string directory) =>
         Read(Path.Combine(directory, "hostconfig.json"), StoredJson.Default.DockerHostConfig);
 

@@ -53,6 +53,9 @@ internal sealed class DockerLeases(StartingContainers? starting)
             );
     }
 
+    /// <inheritdoc cref="StartingContainers.CanStartSeparately"/>
+    public bool CanStartSeparately(CreateEndpointCall call) => starting?.CanStartSeparately(call.NetworkID) == true;
+
     public static string? ReadName(CreateEndpointCall call) =>
         call.Options?.GetValueOrDefault(NameKey).ToString() switch
         {

@@ -340,7 +340,18 @@ internal sealed class NetworkDriver(
         var mac = given ?? (call.Options?.GetValueOrDefault(MacKey).ToString() is { Length: > 0 } text ? text : null);
         if (usesDhcp)
             DockerLeases.CheckOptions(call);
-        var (identity, hostName) = await Identify(call, state, derivesMac: mac is null && state.Spec.HasOwnMacs);
+        var derivesMac = mac is null && state.Spec.HasOwnMacs;
+        var (identity, hostName) = await Identify(call, state, derivesMac);
+        if (identity is null && derivesMac && leases.CanStartSeparately(call))
+        {
+            requestResync();
+            throw Refuse(
+                RefusalCodes.Busy,
+                "Docker is starting several containers at once, so this one's MAC address is unknown. ipvland starts "
+                    + "it alone in a few seconds."
+            );
+        }
+
         var command = new CreateEndpointCommand(
             network.Value,
             ToEndpointId(call.EndpointID),

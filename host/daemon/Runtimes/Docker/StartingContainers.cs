@@ -69,6 +69,48 @@ internal sealed class StartingContainers(DockerApi api, DockerContainerFiles fil
         }
     }
 
+    /// <summary>
+    /// Returns whether a starting dockerd is restarting several of the network's containers at once, and
+    /// <see cref="DockerReconciler"/> could start them one at a time instead.
+    /// </summary>
+    public bool CanStartSeparately(string network)
+    {
+        try
+        {
+            return !_startup.IsCompleted
+                && files.ListAwaitingRestart(network, _ => true).ToList() is [_, _, ..] containers
+                && !files.HasDependents(containers);
+        }
+        catch (Exception e) when (IsQueryFailure(e))
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Returns the name of a selected container that dockerd is starting, or null if there is none.</summary>
+    /// <remarks>The current call may be for another container that starts at the same time.</remarks>
+    public async Task<string?> FindStarting(Func<string, bool> select)
+    {
+        if (!_startup.IsCompleted)
+            return null;
+        try
+        {
+            var stopped = await api.ListContainers("""{"status":["created","exited"]}""");
+            var inspections = stopped
+                .Where(c => c.Name is not null && select(c.Name))
+                .ToDictionary(c => c.Name!, c => (Task)api.InspectContainer(c.Id));
+            await Task.WhenAll(inspections.Values)
+                .WaitAsync(ResponseTimeout)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return inspections.FirstOrDefault(i => !i.Value.IsCompleted).Key;
+        }
+        catch (Exception e) when (IsQueryFailure(e))
+        {
+            log.Info("failed to list the containers that are starting: {Cause}", e.Message);
+            return null;
+        }
+    }
+
     /// <summary>Returns the container's <c>--hostname</c>, or null if it has none or that cannot be read.</summary>
     public string? FindHostName(StartingContainer container)
     {
