@@ -195,6 +195,8 @@ internal sealed class JoinEndpointHandler(CommandContext context)
             return unsupported;
         if (PortRules.CheckNetwork(join.Spec.Published, spec, join.Names.Runtime) is { } unpublishable)
             return unpublishable;
+        if (ComposeHosts.Check(spec, context.Node.HostName, join.Names.Container) is { } misplaced)
+            return misplaced;
         var (sandbox, refusal) = await SandboxLookup.Find(command.Netns, context.Kernel);
         if (sandbox is null)
             return refusal!;

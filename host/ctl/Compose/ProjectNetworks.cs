@@ -43,8 +43,10 @@ internal sealed class ProjectNetworks(Session session, ComposeEngine engine, Ser
 
     private ComposeProject Project => placement.Project;
 
-    /// <summary>The label that records that this host's engine has the network.</summary>
-    private string UserLabel => NetworkUsers.GetLabel($"compose-{placement.Self}");
+    /// <summary>The label that records that this host's engine has the network, and which containers it runs.</summary>
+    private string UserLabel => ComposeHosts.GetLabel(Project.Name, placement.Self);
+
+    private IEnumerable<ComposeNetwork> Managed => Project.Networks.Where(n => n.IsBridge || n.IsExternal);
 
     /// <summary>Returns the keys of the networks that are ipvland's, or will be.</summary>
     public async Task<HashSet<string>> FindShared()
@@ -125,19 +127,18 @@ internal sealed class ProjectNetworks(Session session, ComposeEngine engine, Ser
         }
     }
 
-    /// <summary>Creates the networks that the engine lacks.</summary>
+    /// <summary>Records this host's containers, and creates the networks that the engine lacks.</summary>
     public async Task Connect()
     {
+        foreach (var same in Managed.GroupBy(n => n.Name))
+        {
+            if (await Find(same.Key) is { } network && (placement.IsExplicit || network.Labels.ContainsKey(OwnerLabel)))
+                await RecordContainers(network, [.. same.Select(n => n.Key)]);
+        }
+
         foreach (var name in _toConnect.Distinct())
         {
             var network = await Find(name) ?? throw ComposeException.Refuse($"network {name} was removed. Try again.");
-            if (network.Labels.ContainsKey(OwnerLabel))
-            {
-                await Update(
-                    network,
-                    new() { Labels = new Dictionary<string, string> { [UserLabel] = placement.Self } }
-                );
-            }
 
             // With docker.auto-create, the daemon may create it first.
             string[] create = [.. GetCreateArguments(network), name];
@@ -149,16 +150,18 @@ internal sealed class ProjectNetworks(Session session, ComposeEngine engine, Ser
     /// <summary>Removes the engine's unused networks, and those of the cluster that no other host has.</summary>
     public async Task Release()
     {
-        foreach (var name in Project.Networks.Where(n => n.IsBridge).Select(n => n.Name))
+        foreach (var (name, isBridge) in Managed.Select(n => (n.Name, n.IsBridge)))
         {
-            var local = await Inspect(name);
+            var local = isBridge ? await Inspect(name) : null;
             if (local is not null && (local.Id is null || await engine.TryRead("network", "rm", name) is null))
                 continue;
-            if (await Find(name) is not { } network || !network.Labels.ContainsKey(OwnerLabel))
+            if (await Find(name) is not { } network)
                 continue;
             await Update(network, new() { RemoveLabels = network.Labels.ContainsKey(UserLabel) ? [UserLabel] : null });
             if (
-                await Find(name) is not { } rest
+                !isBridge
+                || !network.Labels.ContainsKey(OwnerLabel)
+                || await Find(name) is not { } rest
                 || rest.Labels.Keys.Any(key => key.StartsWith(NetworkUsers.GetLabel(""), StringComparison.Ordinal))
             )
             {
@@ -168,6 +171,19 @@ internal sealed class ProjectNetworks(Session session, ComposeEngine engine, Ser
             if (result is not NodeCallError([{ Code: RefusalCodes.NetworkInUse or RefusalCodes.NetworkUnknown }, ..]))
                 ComposeException.GetBody(result);
         }
+    }
+
+    /// <param name="keys">The project's keys for the network.</param>
+    private Task RecordContainers(NetworkDetail network, List<string> keys)
+    {
+        var names = Project
+            .Services.Values.Where(s => s.Networks.Intersect(keys).Any())
+            .ToLookup(s => placement.IsElsewhere(s.Name), s => s.ContainerName ?? $"{Project.Name}-{s.Name}-");
+        var previous = network.Labels.GetValueOrDefault(UserLabel);
+        var value = ComposeHosts.Update(previous, names[false], names[true]);
+        return value == previous
+            ? Task.CompletedTask
+            : Update(network, new() { Labels = new Dictionary<string, string> { [UserLabel] = value } });
     }
 
     private IEnumerable<string> CheckBridge(ComposeNetwork network, NetworkDetail? cluster, EngineNetwork? local)

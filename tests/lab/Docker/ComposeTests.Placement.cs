@@ -42,6 +42,11 @@ public sealed partial class ComposeTests
         var plain = await Assert.ThrowsAsync<LabException>(() => Dockers[1].RunCompose("up -d"));
         Assert.Contains("run ipvlanctl compose instead", plain.Message, StringComparison.Ordinal);
 
+        // After a prune, only the daemon stands between Compose 5 and a second copy.
+        await Dockers[1].RunChecked("rm shop-db-1");
+        var copy = await Dockers[1].Run("run --rm --name shop-db-1 --network shop_default alpine true");
+        Assert.Contains("project shop runs on h1", copy.Err, StringComparison.Ordinal);
+
         // The new host of db waits for the old one.
         await WriteOnBothHosts(
             PlacedProject.Replace("volumes: [", "x-hosts: h2\n    volumes: [", StringComparison.Ordinal)

@@ -18,6 +18,8 @@ internal sealed class DockerCommands(Node node, string runtime = "docker")
     /// <summary>Runs when an endpoint's link has been handed to Docker. It must not block.</summary>
     public Action<EndpointState>? OnHandedOver { get; init; }
 
+    public string HostName => node.Context.HostName;
+
     public async Task<Result<T>> Send<T>(NodeCommand<T> command)
         where T : notnull
     {

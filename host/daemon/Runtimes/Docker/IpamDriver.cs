@@ -180,6 +180,7 @@ internal sealed class IpamDriver(
                 return CreateAddressResponse(aux, pool.Subnet);
             if (requested is { } replayed && _replayed.TryConsume(replayed))
                 return CreateAddressResponse(replayed, pool.Subnet);
+            await CheckComposeHost(call, spec);
             var reserved = await commands.SendOrThrow(
                 new ReserveAddressCommand(network.Value, pool.Subnet.Family, requested)
                 {
@@ -203,6 +204,20 @@ internal sealed class IpamDriver(
         }
 
         return CreateAddressResponse(requested ?? GetFirstUsable(pool.Subnet), pool.Subnet);
+    }
+
+    /// <summary>Refuses a container that <c>ipvlanctl compose</c> has placed on another host.</summary>
+    private async Task CheckComposeHost(AddressCall call, NetworkSpec? network)
+    {
+        if (network is null || !ComposeHosts.HasOthers(network, commands.HostName))
+            return;
+        var name = call.Options?.GetValueOrDefault(ContainerKey);
+        if (name is null && starting is not null)
+            name = await starting.FindStarting(container => Check(container) is not null);
+        if (name is not null && Check(name) is { } refusal)
+            throw new RefusedException(new(refusal));
+
+        Refusal? Check(string container) => ComposeHosts.Check(network, commands.HostName, container);
     }
 
     private bool NeedsBinding(PoolId pool) =>
