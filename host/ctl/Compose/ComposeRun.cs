@@ -213,8 +213,16 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
         const string Mounts = "{{range .Mounts}}{{if .RW}}{{println (or .Name .Source)}}{{end}}{{end}}";
         if (!Project.Services.Keys.Any(_placement.IsElsewhere))
             return;
-        var present = ComposeEngine.SplitLines(await engine.Read([.. _compose, "ps", "--all", "--services"]));
-        foreach (var name in present.Where(_placement.IsElsewhere))
+
+        // The engine lists the services several times faster than Compose.
+        var present = await engine.Read(
+            "ps",
+            "--all",
+            $"--filter=label=com.docker.compose.project={Project.Name}",
+            "--filter=label=com.docker.compose.oneoff=False",
+            $"--format={{{{{(engine.IsPodman ? "index .Labels" : ".Label")} \"com.docker.compose.service\"}}}}"
+        );
+        foreach (var name in ComposeEngine.SplitLines(present).Distinct().Where(_placement.IsElsewhere))
         {
             var containers = ComposeEngine.SplitLines(await engine.Read([.. _compose, "ps", "--all", "--quiet", name]));
             var data = ComposeEngine.SplitLines(
