@@ -68,7 +68,7 @@ root.SetAction(
     (parsed, cancellationToken) =>
         NodeCommand.Run(parsed.GetValue(config), parsed.GetValue(data), parsed.GetValue(socket), cancellationToken)
 );
-var parseResult = root.Parse(args);
+var parseResult = root.Parse(args, CommandSupport.Parser);
 
 // Leave the stop timeout to systemd. System.CommandLine would abort after two seconds.
 var code = await parseResult.InvokeAsync(new() { ProcessTerminationTimeout = TimeSpan.FromMinutes(10) });

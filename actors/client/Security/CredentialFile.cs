@@ -1,6 +1,10 @@
+using System.Security.Cryptography.X509Certificates;
+
 namespace IpvlanActors.Client.Security;
 
-/// <summary>Reads profiles, keys, tokens and certificate requests, which are small and may come from Windows.</summary>
+/// <summary>
+/// Reads profiles, certificates, keys, tokens and configuration files, which are small and may come from Windows.
+/// </summary>
 internal static class CredentialFile
 {
     public const int MaxBytes = 1 << 20;
@@ -23,6 +27,21 @@ internal static class CredentialFile
         using var stream = File.OpenRead(path);
         return Read(stream) is { } bytes ? Decode(bytes) : null;
     }
+
+    /// <exception cref="IOException">The file is unreadable, or has more than <see cref="MaxBytes"/>.</exception>
+    public static byte[] ReadAllBytes(string path)
+    {
+        using var stream = File.OpenRead(path);
+        return Read(stream)
+            ?? throw new IOException($"{path} is larger than 1 MiB. Check that this is the right file.");
+    }
+
+    /// <inheritdoc cref="ReadAllBytes"/>
+    public static string ReadAllText(string path) => Decode(ReadAllBytes(path));
+
+    /// <summary>Reads a PEM certificate together with its private key.</summary>
+    public static X509Certificate2 ReadCertificate(string path, string keyPath) =>
+        X509Certificate2.CreateFromPem(ReadAllText(path), ReadAllText(keyPath));
 
     /// <summary>Decodes UTF-8, or the encoding that a byte order mark specifies.</summary>
     public static string Decode(byte[] bytes)

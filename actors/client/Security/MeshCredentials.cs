@@ -36,17 +36,17 @@ public sealed partial class MeshCredentials(X509Certificate2 certificate, X509Ce
     internal static MeshCredentials Read(string ca, string certificate, string key)
     {
         var authorities = new X509Certificate2Collection();
-        ReadOrThrow(ca, () => authorities.ImportFromPemFile(ca));
+        ReadOrThrow(ca, () => authorities.ImportFromPem(CredentialFile.ReadAllText(ca)));
         if (authorities.Count == 0)
             throw new CredentialsException($"{ca} contains no PEM certificate. Specify the cluster's CA file.");
         X509Certificate2? loaded = null;
         var chain = new X509Certificate2Collection();
         ReadOrThrow($"{certificate} with the key {key}", () =>
         {
-            chain.ImportFromPemFile(certificate);
+            chain.ImportFromPem(CredentialFile.ReadAllText(certificate));
             if (chain.Count > 0)
                 KeyTypes.Check(chain[0], certificate);
-            loaded = X509Certificate2.CreateFromPemFile(certificate, key);
+            loaded = CredentialFile.ReadCertificate(certificate, key);
         });
         return new(loaded!, authorities) { Intermediates = [.. chain.Skip(1)] };
     }

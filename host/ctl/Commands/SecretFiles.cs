@@ -52,7 +52,7 @@ internal static class SecretFiles
         var files = contents.Select(f => (Path: Path.Combine(folder, f.Name), Text: f.Text + "\n")).ToList();
         try
         {
-            if (files.Find(f => File.Exists(f.Path) && File.ReadAllText(f.Path) != f.Text).Path is { } other)
+            if (files.Find(f => File.Exists(f.Path) && CredentialFile.ReadText(f.Path) != f.Text).Path is { } other)
                 return session.ReportError($"{other} already exists. Use another directory", "file", ExitCode.Refused);
             Directory.CreateDirectory(folder);
             foreach (var (path, text) in files.Where(f => !File.Exists(f.Path)))

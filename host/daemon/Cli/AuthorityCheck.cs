@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using IpvlanActors.Client.Security;
 
 namespace IpvlanActors.Daemon.Cli;
 
@@ -47,8 +48,8 @@ internal sealed class AuthorityCheck(string? clusterAuthority)
     {
         try
         {
-            using var one = X509CertificateLoader.LoadCertificateFromFile(first);
-            using var other = X509CertificateLoader.LoadCertificateFromFile(second);
+            using var one = X509CertificateLoader.LoadCertificate(CredentialFile.ReadAllBytes(first));
+            using var other = X509CertificateLoader.LoadCertificate(CredentialFile.ReadAllBytes(second));
             return one.RawDataMemory.Span.SequenceEqual(other.RawDataMemory.Span);
         }
         catch (Exception e) when (e is CryptographicException or IOException)

@@ -196,7 +196,7 @@ public static class CertificatesCommand
     {
         if (File.Exists(CertificatePath(folder, AuthorityName)))
         {
-            return X509Certificate2.CreateFromPemFile(
+            return CredentialFile.ReadCertificate(
                 CertificatePath(folder, AuthorityName),
                 KeyPath(folder, AuthorityName)
             );
@@ -254,7 +254,7 @@ public static class CertificatesCommand
         {
             if (Role is not null || !File.Exists(file))
                 return (Role ?? CertificateRole.Host, Networks ?? []);
-            using var existing = X509CertificateLoader.LoadCertificateFromFile(file);
+            using var existing = X509CertificateLoader.LoadCertificate(CredentialFile.ReadAllBytes(file));
             var known = PeerCertificate.Of(existing);
             return known.Role == CertificateRole.None
                 ? (CertificateRole.Host, [])

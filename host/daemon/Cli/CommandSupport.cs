@@ -17,13 +17,16 @@ internal static class CommandSupport
             Recursive = isRecursive,
         }.AcceptOnlyFromAmong("table", "json");
 
+    /// <summary>Disables <c>@FILE</c> arguments, whose files System.CommandLine would read without a limit.</summary>
+    public static ParserConfiguration Parser { get; } = new() { ResponseFileTokenReplacer = null };
+
     /// <summary>Runs a command that has a parser of its own. Exceptions are left to the caller.</summary>
     /// <param name="name">The command's name in help and errors, such as <c>ipvland certs</c>.</param>
     public static int Invoke(RootCommand root, string name, string[] args, TextWriter output, TextWriter error)
     {
         root.HelpName = name;
         root.Options.Remove(root.Options.First(o => o is VersionOption));
-        var parsed = root.Parse(args);
+        var parsed = root.Parse(args, Parser);
         if (parsed.Errors.Count == 0 || parsed.Action is HelpAction)
         {
             return parsed.Invoke(

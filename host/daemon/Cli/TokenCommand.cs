@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
+using System.Text;
+using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Security;
 using Token = IpvlanActors.Daemon.Security.Token;
 
@@ -121,6 +123,9 @@ public static class TokenCommand
                 UnixCreateMode = OwnerOnlyMode,
             }
         );
+        // A file that is too large disables all tokens.
+        if (stream.Length + Encoding.UTF8.GetByteCount($"\n{line}\n") > CredentialFile.MaxBytes)
+            throw new IOException($"{file} would be larger than 1 MiB. Remove the lines of unused tokens.");
         stream.Seek(-Math.Min(stream.Length, 1), SeekOrigin.End);
         if (stream.ReadByte() is not (-1 or '\n'))
             stream.WriteByte((byte)'\n'); // Terminate the last line: one malformed line disables all tokens.

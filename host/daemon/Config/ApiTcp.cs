@@ -64,7 +64,7 @@ public sealed record ApiTcp(
         return new(
             bind,
             config.Get(ApiKeys.TcpPort),
-            Load(config, ApiKeys.Certificate, file => X509Certificate2.CreateFromPemFile(file, key)),
+            Load(config, ApiKeys.Certificate, file => CredentialFile.ReadCertificate(file, key)),
             config.IsSet(ApiKeys.Tokens) ? Load(config, ApiKeys.Tokens, TokenFile.Open) : null,
             config.IsSet(ApiKeys.ClientCa) ? Load(config, ApiKeys.ClientCa, ClientAuthorities.Load) : null
         )
@@ -76,7 +76,7 @@ public sealed record ApiTcp(
     private static X509Certificate2Collection LoadChain(string file)
     {
         var certificates = new X509Certificate2Collection();
-        certificates.ImportFromPemFile(file);
+        certificates.ImportFromPem(CredentialFile.ReadAllText(file));
         if (certificates.Count > 0)
             KeyTypes.Check(certificates[0], file);
         return certificates;

@@ -7,8 +7,6 @@ namespace IpvlanActors.Daemon.Config;
 /// <summary>Declares the settings for cluster membership, probes and the registry.</summary>
 internal static class ClusterKeys
 {
-    private const int MaxSeeds = 1000;
-
     public static SettingGroup Group { get; } = new("Cluster and registry");
 
     public static Setting<string> Advertise { get; } =
@@ -57,7 +55,10 @@ internal static class ClusterKeys
     public static Setting<IReadOnlyList<string>> Seeds { get; } =
         Group.Add(
             "cluster.seeds",
-            new SettingType<IReadOnlyList<string>>($"list of up to {MaxSeeds} ADDRESS:PORT entries", ParseSeeds),
+            new SettingType<IReadOnlyList<string>>(
+                $"list of up to {SettingValue.MaxItems} ADDRESS:PORT entries",
+                ParseSeeds
+            ),
             defaultText: null,
             """
             Hosts to contact when joining the cluster, such as "10.0.0.1:4053". Use the same list in the same order
@@ -204,15 +205,6 @@ internal static class ClusterKeys
     private static IReadOnlyList<string> ParseSeeds(SettingValue value)
     {
         var seeds = value.AsList();
-        if (seeds.Count > MaxSeeds)
-        {
-            throw new ConfigException(
-                $"{Seeds} has {seeds.Count} hosts, but the limit is {MaxSeeds}. List only a few permanent hosts. The "
-                    + "others are discovered through them.",
-                Seeds
-            );
-        }
-
         return seeds.FirstOrDefault(s => !IsSeed(s)) is { } invalid
             ? throw new ConfigException(
                 $"{Seeds}: invalid seed '{invalid}'. Use ADDRESS:PORT, such as 10.0.0.1:4053 or [fd00::1]:4053.",

@@ -89,7 +89,8 @@ internal static partial class ConfigMistakes
             : null;
 
     /// <summary>Matches a closing semicolon, a comment, or another assignment on the same line.</summary>
-    [GeneratedRegex(@"\s*;+$|(\s*;\s|\s+(;|#|/\*)|[\s;]+[\w.-]+\s*=).*")]
+    /// <remarks>The lookbehinds try each run of spaces or semicolons only once, which keeps the time linear.</remarks>
+    [GeneratedRegex(@"(?<!\s)((\s+|(?<!;));+$|(\s*;\s|\s+(;|#|/\*)|(?<!;)[\s;]+[\w.-]+\s*=).*)")]
     private static partial Regex Suffix();
 
     [GeneratedRegex(@"^~(?=/|$)|\$\{\??[\w.-]+\}|(?<=^|/)\$[A-Za-z_]\w*")]

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using IpvlanActors.Client.Security;
 using IpvlanActors.Postgres;
 
 namespace IpvlanActors.Daemon.Config;
@@ -63,7 +64,7 @@ internal static partial class DatabasePassword
     {
         try
         {
-            return File.ReadAllText(file).TrimEnd('\r', '\n') is { Length: > 0 } password
+            return CredentialFile.ReadAllText(file).TrimEnd('\r', '\n') is { Length: > 0 } password
                 ? password
                 : throw FileError($"{file} is empty. It must contain the database password.");
         }

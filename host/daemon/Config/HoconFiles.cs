@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Reflection;
 using Akka.Configuration;
+using IpvlanActors.Client.Security;
 
 namespace IpvlanActors.Daemon.Config;
 
@@ -77,7 +78,7 @@ public static class HoconFiles
     {
         try
         {
-            return HoconReader.Read(File.ReadAllText(file));
+            return HoconReader.Read(CredentialFile.ReadAllText(file));
         }
         catch (HoconException e)
         {

@@ -28,6 +28,13 @@ internal sealed record FileSetting(string Path, string? Text, IReadOnlyList<stri
 /// </summary>
 internal sealed partial class HoconReader
 {
+    /// <summary>The maximum length of a full dotted name. It also limits the nesting of blocks.</summary>
+    public const int MaxNameLength = 255;
+
+    /// <summary>The maximum number of assignments, blocks and list items in a file.</summary>
+    public const int MaxValues = 10_000;
+
+    private const int QuotedNameLength = 60;
     private const string TripleQuote = "\"\"\"";
     private const string KeyDelimiters = "=:{}[],+#";
     private const char End = '\0';
@@ -36,6 +43,7 @@ internal sealed partial class HoconReader
     private readonly Dictionary<string, FileSetting> _settings = [with(StringComparer.Ordinal)];
     private int _position;
     private int _line = 1;
+    private int _values;
 
     private HoconReader(string text) => _text = text.ReplaceLineEndings("\n");
 
@@ -90,6 +98,15 @@ internal sealed partial class HoconReader
     {
         var key = ReadKey();
         var name = path.Length == 0 ? key : $"{path}.{key}";
+        if (name.Length > MaxNameLength)
+        {
+            throw SyntaxError(
+                $"the name {name[..QuotedNameLength]}... exceeds the limit of {MaxNameLength} characters, including "
+                    + "its enclosing blocks. Check for a missing '}'"
+            );
+        }
+
+        CountValue();
         SkipWhitespace();
         var isAppend = Peek() == '+';
         if (isAppend)
@@ -136,7 +153,7 @@ internal sealed partial class HoconReader
     {
         if (Peek() is End or '}' or ',')
             return true;
-        var field = FieldStart().Match(_text[_position..]);
+        var field = FieldStart().Match(_text, _position);
         // A colon without a space is more likely part of a value, such as 10.0.0.1:4053 or fd00::1.
         return field.Success
             && (
@@ -145,7 +162,7 @@ internal sealed partial class HoconReader
             );
     }
 
-    [GeneratedRegex("""^(?<key>([\w.-]|"[^"\n]*")+)\s*(\+?=|\{|:(?=[\s"{\[])|(?<="\s*):|(?<colon>:))""")]
+    [GeneratedRegex("""\G(?<key>(?>(?:[\w.-]|"[^"\n]*")+))(?>\s*)(\+?=|\{|:(?=[\s"{\[])|(?<="\s*):|(?<colon>:))""")]
     private static partial Regex FieldStart();
 
     private string ReadKey()
@@ -190,6 +207,7 @@ internal sealed partial class HoconReader
                 case '{' or '[':
                     throw SyntaxError($"{name} must be a list of strings, without nested lists or objects");
                 default:
+                    CountValue();
                     items.Add(ReadValue(name));
                     break;
             }
@@ -304,6 +322,12 @@ internal sealed partial class HoconReader
             default:
                 throw SyntaxError($"invalid escape sequence '\\{Peek()}'. Write a backslash as \\\\");
         }
+    }
+
+    private void CountValue()
+    {
+        if (++_values > MaxValues)
+            throw SyntaxError($"the file exceeds the limit of {MaxValues} values here. Remove the repeated ones");
     }
 
     private char Peek() => _position < _text.Length ? _text[_position] : End;

@@ -4,15 +4,20 @@ namespace IpvlanActors.Daemon.Config;
 /// <param name="settings">The last assignment of each name.</param>
 internal sealed class HoconSubstitutions(IReadOnlyDictionary<string, FileSetting> settings)
 {
-    private const int MaxDepth = 20;
+    public const int MaxDepth = 20;
+
+    /// <summary>The maximum number of characters that all substitutions of a file may read together.</summary>
+    public const int MaxExpandedLength = 1 << 20;
 
     /// <summary>Delimiters that mark a substitution until all settings have been parsed.</summary>
     private const char Start = '\u0001',
         End = '\u0002';
 
+    private long _expandedLength;
+
     public static string Mark(string name) => Start + name + End;
 
-    /// <exception cref="HoconException">A required name is not set, or a value refers to itself.</exception>
+    /// <exception cref="HoconException">A required name is not set, or a limit is exceeded.</exception>
     public IReadOnlyCollection<FileSetting> ResolveAll() =>
         [.. settings.Values.Select(s => Resolve(s, 0)).OfType<FileSetting>()];
 
@@ -34,11 +39,20 @@ internal sealed class HoconSubstitutions(IReadOnlyDictionary<string, FileSetting
     /// <returns>The text, or null if it consists only of optional substitutions that are not set.</returns>
     private string? Substitute(string text, FileSetting setting, int depth)
     {
+        if (depth > 0)
+            CountExpansion(text, setting);
         var parts = text.Split(Start, End);
         if (parts.Length == 1)
             return text;
         if (depth > MaxDepth)
-            throw new HoconException($"{setting.Path} refers to itself", setting.Line);
+        {
+            throw new HoconException(
+                $"{setting.Path} refers to itself, or is in a chain of more than {MaxDepth} substitutions. Write the "
+                    + "value in full",
+                setting.Line
+            );
+        }
+
         var values = parts
             .Select(
                 (part, i) =>
@@ -53,10 +67,25 @@ internal sealed class HoconSubstitutions(IReadOnlyDictionary<string, FileSetting
     private string? Find(string reference, FileSetting setting, int depth)
     {
         var name = reference.TrimStart('?');
-        var found = Resolve(settings.GetValueOrDefault(name), depth + 1)?.Text
-            ?? Environment.GetEnvironmentVariable(name);
+        var found = Resolve(settings.GetValueOrDefault(name), depth + 1)?.Text;
+        if (found is null && (found = Environment.GetEnvironmentVariable(name)) is not null)
+            CountExpansion(found, setting);
         return found is null && name == reference
             ? throw new HoconException($"{setting.Path} refers to {name}, which is not set", setting.Line)
             : found;
+    }
+
+    /// <summary>Counts an empty text too, because a few lines can substitute one billions of times.</summary>
+    private void CountExpansion(string text, FileSetting setting)
+    {
+        _expandedLength += Math.Max(1, text.Length);
+        if (_expandedLength > MaxExpandedLength)
+        {
+            throw new HoconException(
+                $"substitutions exceed the limit of {MaxExpandedLength} characters at {setting.Path}. Use fewer "
+                    + "substitutions",
+                setting.Line
+            );
+        }
     }
 }

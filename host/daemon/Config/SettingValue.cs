@@ -5,6 +5,8 @@ namespace IpvlanActors.Daemon.Config;
 /// <param name="Origin">The file position, variable or option that sets the value, or null for the default.</param>
 public sealed record SettingValue(Setting Setting, string? Text, IReadOnlyList<string> Items, string? Origin)
 {
+    public const int MaxItems = 1000;
+
     private const string HoconNull = "null";
 
     /// <summary>Whether some text is from a variable or outside double quotes, and so may be meant as syntax.</summary>
@@ -16,17 +18,35 @@ public sealed record SettingValue(Setting Setting, string? Text, IReadOnlyList<s
     /// <summary>The text, or the items separated by commas. Includes any secrets.</summary>
     public string RawText => Text ?? string.Join(", ", Items);
 
-    /// <exception cref="ConfigException">The value is a list or null.</exception>
+    /// <exception cref="ConfigException">The value is a list, null or too long.</exception>
     public string AsText() =>
-        Text is null or HoconNull
-            ? throw new ConfigException($"{Setting} must be a single value, not a list or null.", Setting)
-            : Text;
+        Text switch
+        {
+            null or HoconNull => throw new ConfigException(
+                $"{Setting} must be a single value, not a list or null.",
+                Setting
+            ),
+            { Length: > InputLimits.MaxTextLength } => throw new ConfigException(
+                $"{Setting} has {Text.Length} characters, but the limit is {InputLimits.MaxTextLength}. Shorten it.",
+                Setting
+            ),
+            _ => Text,
+        };
 
     /// <summary>Reads a list, or a comma-separated string because environment variables cannot hold lists.</summary>
-    public IReadOnlyList<string> AsList() =>
-        Text is null or HoconNull
+    /// <exception cref="ConfigException">The list has more than <see cref="MaxItems"/>.</exception>
+    public IReadOnlyList<string> AsList()
+    {
+        var items = Text is null or HoconNull
             ? Items
             : Text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        return items.Count <= MaxItems
+            ? items
+            : throw new ConfigException(
+                $"{Setting} has {items.Count} entries, but the limit is {MaxItems}. Shorten the list.",
+                Setting
+            );
+    }
 
     /// <param name="reason">The error text that follows the setting's name and value.</param>
     public ConfigException Invalid(string reason) => new($"{this} {reason}", Setting);

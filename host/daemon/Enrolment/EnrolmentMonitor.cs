@@ -1,4 +1,5 @@
 using System.Net;
+using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Identity;
 
 namespace IpvlanActors.Daemon.Enrolment;
@@ -154,7 +155,7 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
     {
         if (enrolment.Settings is not { JoinFile: { } file, Enrolment: null } || !File.Exists(file))
             return TaskReport.Healthy;
-        var text = await File.ReadAllTextAsync(file, cancel);
+        var text = CredentialFile.ReadAllText(file);
         return text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) is [var address, var token]
             ? (await new JoinClusterCommand(enrolment, new(address, token)).Join(cancel)).Map(_ => TaskReport.Healthy)
             : new TaskReport(

@@ -17,7 +17,7 @@ public sealed record ClientAuthorities(X509Certificate2Collection Authorities)
     public static ClientAuthorities Load(string file)
     {
         var authorities = new X509Certificate2Collection();
-        authorities.ImportFromPemFile(file);
+        authorities.ImportFromPem(CredentialFile.ReadAllText(file));
         return authorities.Count > 0
             ? new(authorities)
             : throw new CredentialsException($"{file} contains no PEM certificate.");

@@ -106,7 +106,7 @@ public sealed class TokenFile
         }
 
         var number = 0;
-        foreach (var line in File.ReadLines(path))
+        foreach (var line in CredentialFile.ReadAllText(path).ReplaceLineEndings("\n").Split('\n'))
         {
             number++;
             if (line.TrimStart() is "" or ['#', ..])
