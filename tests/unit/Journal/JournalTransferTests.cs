@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
@@ -75,10 +77,24 @@ public sealed class JournalTransferTests : IDisposable
         Assert.Equal(Events(other.Path), Events(Journal));
     }
 
+    [Fact]
+    public void Export_ends_with_the_checksum_that_earlier_versions_compute()
+    {
+        Run("export", ExportPath, "--data", _source.Directory);
+        var lines = File.ReadAllLines(ExportPath);
+        var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', lines[..^1]))));
+        Assert.Equal($$"""{"events":{{lines.Length - 2}},"sha256":"{{hash}}"}""", lines[^1]);
+
+        File.WriteAllText(ExportPath, string.Join("\r\n", lines), Encoding.UTF8);
+        Assert.Equal((0, ""), Run("import", ExportPath, "--data", TargetDirectory));
+    }
+
     [Theory]
     [InlineData("cut")]
     [InlineData("edited")]
     [InlineData("foreign")]
+    [InlineData("extended")]
+    [InlineData("incomplete event")]
     public void Damaged_export_is_rejected_before_anything_is_written(string damage)
     {
         Run("export", ExportPath, "--data", _source.Directory);
@@ -89,6 +105,8 @@ public sealed class JournalTransferTests : IDisposable
             {
                 "cut" => lines[..^2],
                 "edited" => [.. lines.Select(l => l.Replace("\"nr\":2", "\"nr\":3", StringComparison.Ordinal))],
+                "extended" => [.. lines, lines[1]],
+                "incomplete event" => [lines[0], """{"id":"host"}""", .. lines[1..]],
                 _ => ["hello"],
             }
         );
