@@ -4,7 +4,7 @@ namespace IpvlanActors.Cni;
 internal static class BoundedInputReader
 {
     /// <summary>Large enough for a GC request that lists 20,000 attachments.</summary>
-    private const int MaxMebibytes = 4;
+    public const int MaxMebibytes = 4;
 
     private const int BufferSize = 16 * 1024;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Cni;
 
@@ -22,7 +23,7 @@ internal sealed record CniIpamResult(
             .ReadObjects("ips")
             .Select(i => new CniIpamAddress(i.ReadString("address"), i.ReadString("gateway")))
             .Concat(legacySections.Select(s => new CniIpamAddress(s.ReadString("ip"), s.ReadString("gateway"))))
-            .ToList();
+            .LimitTo(InputLimits.MaxAddresses, $"{source}: ips");
         if (ips.Count == 0)
         {
             throw new CniException(
@@ -39,7 +40,7 @@ internal sealed record CniIpamResult(
     public static IReadOnlyList<CniIpamRoute> ReadRoutes(JsonElement parent)
     {
         var routes = new List<CniIpamRoute>();
-        foreach (var route in parent.ReadObjects("routes"))
+        foreach (var route in parent.ReadObjects("routes").LimitTo(InputLimits.MaxRoutes, "routes"))
         {
             if (!SupportedScopes.Contains(route.ReadInt32("scope")))
             {

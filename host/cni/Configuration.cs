@@ -30,13 +30,13 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
     /// <summary>The CNI version. A configuration without one has the oldest.</summary>
     public string Version => Root.ReadString("cniVersion") is { Length: > 0 } version ? version : OldestVersion;
 
-    public string Name => Root.ReadString("name");
+    public string Name => field ??= Root.ReadString("name");
 
     /// <summary>
     /// The name of the ipvland network to join: the <c>network</c> key, which selects an existing one, or else the CNI
     /// configuration's <c>name</c>.
     /// </summary>
-    public string Network => Root.ReadString("network") is { Length: > 0 } named ? named : Name;
+    public string Network => field ??= Root.ReadString("network") is { Length: > 0 } named ? named : Name;
 
     public bool IsCreatedOnFirstUse => Root.ReadString("network").Length == 0;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Cni;
 
@@ -11,10 +12,13 @@ internal static class RangeSets
     /// <summary>
     /// Reads <c>ranges</c>, a list of sets of ranges. A range directly in <c>ipam</c> forms the first set.
     /// </summary>
-    public static IEnumerable<List<JsonElement>> Read(JsonElement ipam) =>
-        ipam.ReadArray("ranges")
-            .Select(s => s.ValueKind == JsonValueKind.Array ? s.EnumerateArray().ToList() : [s])
-            .Prepend([ipam]);
+    public static IEnumerable<List<JsonElement>> Read(JsonElement ipam)
+    {
+        var sets = ipam.ReadArray("ranges")
+            .Select(s => s.ValueKind == JsonValueKind.Array ? s.EnumerateArray().ToList() : [s]);
+        sets.SelectMany(set => set).LimitTo(InputLimits.MaxNetworkListItems, "ipam.ranges");
+        return sets.Prepend([ipam]);
+    }
 
     /// <summary>
     /// Returns the smallest prefix that encloses each set. The node allocates one address per requested prefix, from

@@ -1,4 +1,5 @@
 using System.Net;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Cni;
 
@@ -24,7 +25,8 @@ internal sealed record RequestedIps(IReadOnlyList<string> Ips)
         );
     }
 
-    public static RequestedIps From(IEnumerable<string> ips) => new([.. ips.Select(i => i.Split('/')[0]).Distinct()]);
+    public static RequestedIps From(IEnumerable<string> ips) =>
+        new(ips.Select(i => i.Split('/')[0]).Distinct().LimitTo(InputLimits.MaxAddresses, "ips"));
 
     /// <summary>
     /// Returns what to allocate: the requested IPs, plus each configured prefix (CNI range set) that has no requested

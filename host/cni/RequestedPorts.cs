@@ -6,6 +6,9 @@ namespace IpvlanActors.Cni;
 /// <summary>Converts a runtime's port mappings to the daemon's syntax. The daemon validates them.</summary>
 internal static class RequestedPorts
 {
+    /// <summary>TCP, UDP and SCTP. The daemon refuses the rest of a longer list as an unknown protocol.</summary>
+    private const int MaxProtocols = 3;
+
     /// <summary>Reads the CNI <c>portMappings</c> capability.</summary>
     /// <returns>The ports, or null if there are none.</returns>
     public static List<string>? Read(Configuration configuration) =>
@@ -37,7 +40,7 @@ internal static class RequestedPorts
     private static IEnumerable<string> ReadPodman(JsonElement mapping) =>
         mapping
             .ReadString("protocol")
-            .Split(',')
+            .Split(',', MaxProtocols)
             .Select(protocol =>
                 Format(
                     mapping.ReadString("host_ip"),

@@ -39,7 +39,9 @@ public class InputTests
     public async Task Request_over_the_size_limit_is_a_configuration_error()
     {
         await using var node = await FakeNode.Start();
-        var parent = new string('x', 2 << 20);
+        var parents = string.Concat(
+            Enumerable.Range(0, 200).Select(n => $"\"parent@h{n}\":\"{new string('x', 10_000)}\",")
+        );
         var result = await CniNode.Run(
             new()
             {
@@ -48,7 +50,7 @@ public class InputTests
                 ["CNI_NETNS"] = "/x",
                 ["CNI_IFNAME"] = "eth0",
             },
-            $$"""{"cniVersion":"1.0.0","name":"pods","master":"{{parent}}","socket":"{{node.Socket}}"}"""
+            $$"""{"cniVersion":"1.0.0","name":"pods",{{parents}}"socket":"{{node.Socket}}"}"""
         );
         Assert.Equal(7, result.Error().Code);
         Assert.Contains("the limit is 1048576", result.Error().Text, StringComparison.Ordinal);
