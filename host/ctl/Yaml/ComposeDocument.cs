@@ -57,15 +57,15 @@ internal sealed record ComposeDocument(int Line, Dictionary<string, YamlEntry> F
             );
         }
 
-        var ignored = entries.Where(e => readsOnlyRules && IsForeign(e)).ToList();
-        var others = new YamlMapping(root.Line, [.. entries.Where(e => !IsDenySection(e) && !ignored.Contains(e))]);
+        var byIsIgnored = entries.ToLookup(e => readsOnlyRules && IsForeign(e));
+        var others = new YamlMapping(root.Line, [.. byIsIgnored[false].Where(e => !IsDenySection(e))]);
         var fields = values.ReadFields(new(root.Line, "the file", others), Keys);
         return new(root.Line, fields, new RuleReader(errors).Read(entries))
         {
             IsComplete = values.ReadBoolean(fields.GetValueOrDefault(CompleteKey)) == true,
             Notes =
             [
-                .. from entry in ignored
+                .. from entry in byIsIgnored[true]
                 where entry.Key != "description"
                 select $"line {entry.Line}: no rules are read from the key '{entry.Key}'.",
             ],

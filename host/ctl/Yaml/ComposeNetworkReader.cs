@@ -167,7 +167,8 @@ internal sealed class ComposeNetworkReader
         }
     }
 
-    private static Prefix? ParsePrefix(string text) => Prefix.TryParse(text, out var prefix) ? prefix : null;
+    private static Prefix? ParsePrefix(string text) =>
+        text.Length <= InputLimits.MaxAddressLength && Prefix.TryParse(text, out var prefix) ? prefix : null;
 
     private void ReadSubnet(YamlEntry item)
     {

@@ -5,6 +5,7 @@ namespace IpvlanActors.Ctl.Yaml;
 /// <summary>Reads YAML nodes as Compose's value types. An invalid value adds an error and is read as absent.</summary>
 internal sealed class ComposeValues(List<FileError> errors)
 {
+    private const int QuotedLength = 80;
     private const string StandardTag = "tag:yaml.org,2002:";
 
     public int ErrorCount => errors.Count;
@@ -17,8 +18,9 @@ internal sealed class ComposeValues(List<FileError> errors)
         var entries = ReadMapping(parent).Where(e => !e.Key.StartsWith("x-", StringComparison.Ordinal)).ToList();
         foreach (var entry in entries.Where(e => !known.Contains(e.Key)))
         {
+            var place = parent!.Key.Length > QuotedLength ? $"{parent.Key[..QuotedLength]}..." : parent.Key;
             var fix = $"Check its indentation, or use one of {string.Join(", ", known)}.";
-            AddError(entry.Line, $"unknown key '{entry.Key}' in {parent!.Key}. {fix}");
+            AddError(entry.Line, $"unknown key '{entry.Key}' in {place}. {fix}");
         }
 
         return entries.Where(e => known.Contains(e.Key)).ToDictionary(e => e.Key, StringComparer.Ordinal);

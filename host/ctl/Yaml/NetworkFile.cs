@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Registry;
+
 namespace IpvlanActors.Ctl.Yaml;
 
 /// <summary>The networks of a Compose file, and all errors that can be found without the daemon.</summary>
@@ -32,6 +34,15 @@ internal sealed record NetworkFile(
                 "the file has no 'networks:' section. 'ipvlanctl network export' prints one. For rules alone, use "
                 + "'ipvlanctl policy apply'.";
             values.AddError(document.Line, Text);
+        }
+
+        if (section?.Value is YamlMapping { Entries.Count: > DesiredNetworks.MaxNetworks and var count })
+        {
+            values.AddError(
+                section.Line,
+                $"too many networks: {count} (maximum {DesiredNetworks.MaxNetworks}). Split them into several projects."
+            );
+            return new(null, [], errors);
         }
 
         var networks = new OrderedDictionary<string, FileNetwork>(StringComparer.Ordinal);

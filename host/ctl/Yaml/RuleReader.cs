@@ -18,6 +18,9 @@ internal sealed class RuleReader(List<FileError> errors)
     /// <summary>The number of rules so far, with lists expanded.</summary>
     private long _count;
 
+    /// <summary>The length of the rules so far, with lists expanded.</summary>
+    private long _length;
+
     /// <param name="topLevel">The file's top-level entries.</param>
     /// <returns>One rule per pair of selectors, or null if the file has no section for rules.</returns>
     public List<RequestedRule>? Read(IEnumerable<YamlEntry> topLevel)
@@ -64,8 +67,20 @@ internal sealed class RuleReader(List<FileError> errors)
             return [];
         }
 
+        var combinations = (from f in origins from t in targets from s in sources select (f, t, s)).ToList();
+        _length += combinations.Sum(c => (long)(c.f?.Length ?? 0) + (c.t?.Length ?? 0) + (c.s?.Length ?? 0));
+        _length += (long)combinations.Count * template.Ports.Sum(port => port.Length);
+        if (_length > YamlLoader.MaxExpandedSize)
+        {
+            _values.AddError(
+                entry.Line,
+                $"the rules expand to more than {YamlLoader.MaxExpandedSize} characters here. Shorten their values."
+            );
+            return [];
+        }
+
         var (refusals, rules) = (new List<Refusal>(), new List<RequestedRule>());
-        foreach (var (source, target, @as) in from f in origins from t in targets from s in sources select (f, t, s))
+        foreach (var (source, target, @as) in combinations)
         {
             (template with { From = source ?? "", To = target ?? "", As = @as ?? "" }).Read(refusals);
             rules.Add(new(source, target, template.Ports.IsEmpty ? null : [.. template.SplitPorts()], @as));

@@ -12,12 +12,18 @@ internal sealed class YamlLoader
     public const int MaxDepth = 32;
     public const int MaxExpandedSize = YamlText.MaxBytes;
 
+    /// <summary>Limits the memory of the tree and of its errors. 1 MiB of networks as JSON has fewer values.</summary>
+    public const int MaxValues = 300_000;
+
     private readonly Dictionary<string, YamlNode> _anchors = [with(StringComparer.Ordinal)];
     private readonly IParser _parser;
     private readonly List<FileError> _errors;
 
     /// <summary>The total size of the mappings that merge keys have copied.</summary>
     private long _mergedSize;
+
+    /// <summary>The number of keys and values so far, with all aliases expanded.</summary>
+    private int _count;
 
     private YamlLoader(IParser parser, List<FileError> errors) => (_parser, _errors) = (parser, errors);
 
@@ -74,10 +80,14 @@ internal sealed class YamlLoader
             throw Stop(line, $"values are nested more than {MaxDepth} levels deep. Reduce the nesting.");
         if (start is AnchorAlias alias)
         {
-            return _anchors.GetValueOrDefault(alias.Value)
+            var target = _anchors.GetValueOrDefault(alias.Value)
                 ?? throw Stop(line, $"alias *{alias.Value} is undefined. Define &{alias.Value} completely before it.");
+            CountValues(target.Count, line);
+            return target;
         }
 
+        var countBefore = _count;
+        CountValues(1, line);
         var properties = (NodeEvent)start;
         var tag = string.IsNullOrEmpty(properties.Tag) ? null : properties.Tag;
         YamlNode node = start switch
@@ -90,7 +100,7 @@ internal sealed class YamlLoader
             _ => ReadMapping(line, depth),
         };
         CheckSize(node.Size, line);
-        node = tag is null ? node : node with { Tag = tag };
+        node = node with { Tag = tag, Count = _count - countBefore };
         if (!string.IsNullOrEmpty(properties.Anchor))
             _anchors[properties.Anchor] = node;
         return node;
@@ -140,6 +150,16 @@ internal sealed class YamlLoader
         if (sources.Any(s => s is not YamlMapping))
             _errors.Add(new(line, "'<<' must refer to a mapping or a list of mappings, such as '<<: *defaults'."));
         return sources.OfType<YamlMapping>().SelectMany(m => m.Entries);
+    }
+
+    private void CountValues(int count, int line)
+    {
+        _count += count;
+        if (_count > MaxValues)
+            throw Stop(
+                line,
+                $"the file and its aliases expand to more than {MaxValues} keys and values. Split the file."
+            );
     }
 
     private void CheckSize(long size, int line)

@@ -9,6 +9,9 @@ internal abstract record YamlNode(int Line)
 
     /// <summary>The approximate length in characters with all aliases expanded.</summary>
     public long Size { get; init; }
+
+    /// <summary>The number of keys and values with all aliases expanded, including this one.</summary>
+    public int Count { get; init; }
 }
 
 /// <param name="Text">The text as written. Numbers are not converted, so <c>1.10</c> keeps its last digit.</param>
