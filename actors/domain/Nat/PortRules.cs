@@ -6,9 +6,12 @@ namespace IpvlanActors.Domain.Nat;
 public static class PortRules
 {
     /// <summary>Docker and CNI pass a range as one mapping per port and protocol.</summary>
-    private const int MaxMappings = 50_000;
+    public const int MaxMappings = 50_000;
 
-    private static readonly string TooMany =
+    /// <summary>Limits overlapping ranges, which <see cref="PortList.Create"/> may split into their ports.</summary>
+    public const int MaxMentionedPorts = 1_000_000;
+
+    public static readonly string TooMany =
         $"an endpoint can publish at most {PortList.MaxEntries} ports or ranges. A range counts as one only if its "
         + "ports keep their numbers, as in 10000-20000:10000-20000/udp.";
 
@@ -26,6 +29,14 @@ public static class PortRules
             ports.AddRange(parsed);
             if (ports.Count > MaxMappings)
                 return Refuse(TooMany);
+        }
+
+        if (ports.Sum(p => p.Following + 1L) is var mentioned and > MaxMentionedPorts)
+        {
+            return Refuse(
+                $"the port ranges have {mentioned} ports in total, but the limit is {MaxMentionedPorts}. Remove the "
+                    + "ranges that overlap, or publish on fewer host addresses."
+            );
         }
 
         var merged = PublishedPort.Merge(ports);

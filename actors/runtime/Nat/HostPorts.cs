@@ -39,11 +39,24 @@ internal sealed class HostPorts(NodeContext node, NetlinkWorkerPool kernel)
     /// <summary>Replaces each <see cref="HostPortChoice"/> with a free host port.</summary>
     private async Task<Result<ImmutableArray<string>>> Choose(ImmutableArray<string> mappings, JoinClaim[] claims)
     {
+        // Check the limits first, because the search below lists every port of a range and queries the kernel.
+        var (byIsChoice, refusals) = (
+            mappings.ToLookup(m => HostPortChoice.GetCandidates(m) is not null),
+            new List<Refusal>()
+        );
+        if (!byIsChoice.Contains(true))
+            return mappings;
+        if (byIsChoice[true].Skip(PortList.MaxEntries).Any())
+            return new Refusal(RefusalCodes.PortInvalid, PortRules.TooMany);
+        var fixedPorts = PortRules.Read([.. byIsChoice[false]], refusals);
+        if (refusals is [var invalid, ..])
+            return invalid;
+
         // Docker's endpoints have their ports before they are joined.
         var taken = node
             .View.Current.Endpoints.Values.SelectMany(e => e.Spec.Published?.All ?? [])
             .Concat(claims.SelectMany(c => c.Ports?.All ?? []))
-            .Concat(mappings.SelectMany(m => PublishedPort.Parse(m) ?? []))
+            .Concat(fixedPorts?.All ?? [])
             .Concat(node.ListOwnPorts())
             .SelectMany(p => p.Split(), (_, p) => (p.Protocol, p.HostPort))
             .ToHashSet();

@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Tests.Unit.Docker;
 using Xunit;
 
@@ -39,6 +41,31 @@ public sealed class DockerPortTests : DockerPluginTestBase
             [$"127.0.0.1:{lowest + 1}:53/udp", $"127.0.0.1:{lowest + 2}:53/udp"],
             Node.View.Endpoints.Values.Select(e => $"{e.Spec.Published}").Order(StringComparer.Ordinal)
         );
+    }
+
+    [Fact]
+    public async Task Too_many_ports_are_refused_before_any_is_chosen()
+    {
+        await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"), ("nat", "on"));
+        var bindings = Enumerable.Repeat("""{"Proto":17,"Port":53,"HostPort":8080,"HostPortEnd":8081}""", 1025);
+        var options = $$"""{"com.docker.network.portmap":[{{string.Join(',', bindings)}}]}""";
+        var error = await CallForError(
+            "NetworkDriver.CreateEndpoint",
+            Endpoint('a', 'b', "10.1.0.2/24", options: options)
+        );
+        Assert.Contains("at most 1024 ports", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Overlapping_ranges_are_refused_before_they_are_split_into_ports()
+    {
+        var ranges =
+            from first in Enumerable.Range(1, 200)
+            from last in Enumerable.Range(775, 250)
+            select $"{first}-{last}:{first}-{last}";
+        var refusals = new List<Refusal>();
+        Assert.Null(PortRules.Read([.. ranges], refusals));
+        Assert.Contains("the limit is 1000000", Assert.Single(refusals).Text, StringComparison.Ordinal);
     }
 
     [Fact]
