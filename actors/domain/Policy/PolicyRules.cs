@@ -8,24 +8,21 @@ public static class PolicyRules
     public static Decision<RegistryEvent> Decide(ChangePolicy command, RegistryState state)
     {
         var current = state.Policy;
-        var next = (command.Prunes ? RuleSet.Empty.Rules : current.Rules.Except(command.Remove)).Union(command.Add);
-        var claims = KeepExisting(current.Claims.Except(command.Release).Union(command.Claim), next);
+        var (next, claims) = GetResult(command, current);
         if (next.SetEquals(current.Rules) && claims.SetEquals(current.Claims))
             return Outcome.Accept<RegistryEvent>();
-        var length = next.Concat(claims).Sum(text => text.Length);
-        var grows = !next.IsSubsetOf(current.Rules) || !claims.IsSubsetOf(current.Claims);
-        if ((next.Count > RuleSet.MaxRules || length > RuleSet.MaxLength) && grows)
-        {
-            return Outcome.Refuse<RegistryEvent>(
-                RefusalCodes.RuleInvalid,
-                $"the policy would have {next.Count} rules with {length} characters, but the limits are "
-                    + $"{RuleSet.MaxRules} and {RuleSet.MaxLength}. Combine rules with labels, prefixes or port ranges."
-            );
-        }
-
+        if (CheckSize(next, claims, current) is { } tooLarge)
+            return Outcome.Refuse<RegistryEvent>(tooLarge.Code, tooLarge.Text);
         return Outcome.Accept<RegistryEvent>(
             Describe(command.Stamp, current, Revise(state, next) with { Claims = claims })
         );
+    }
+
+    /// <summary>Returns an error if the change would grow the policy beyond its limits, or null.</summary>
+    public static Refusal? CheckSize(ChangePolicy change, RuleSet current)
+    {
+        var (rules, claims) = GetResult(change, current);
+        return CheckSize(rules, claims, current);
     }
 
     /// <summary>Returns the revision that follows the registry's current one.</summary>
@@ -60,6 +57,34 @@ public static class PolicyRules
             Claim = [.. change.Add.Select(rule => new RuleClaim(project, rule).Text).Except(current.Claims)],
             Release = [.. dropped.Select(claim => claim.Text)],
         };
+    }
+
+    private static (ImmutableSortedSet<string> Rules, ImmutableSortedSet<string> Claims) GetResult(
+        ChangePolicy change,
+        RuleSet current
+    )
+    {
+        var rules = (change.Prunes ? RuleSet.Empty.Rules : current.Rules.Except(change.Remove)).Union(change.Add);
+        return (rules, KeepExisting(current.Claims.Except(change.Release).Union(change.Claim), rules));
+    }
+
+    private static Refusal? CheckSize(
+        ImmutableSortedSet<string> rules,
+        ImmutableSortedSet<string> claims,
+        RuleSet current
+    )
+    {
+        var length = rules.Concat(claims).Sum(text => text.Length);
+        var grows = !rules.IsSubsetOf(current.Rules) || !claims.IsSubsetOf(current.Claims);
+        return (rules.Count > RuleSet.MaxRules || length > RuleSet.MaxLength) && grows
+            ? new(
+                RefusalCodes.RuleInvalid,
+                $"the policy would have {rules.Count} rules with {length} characters, but the limits are "
+                    + $"{RuleSet.MaxRules} and {RuleSet.MaxLength}. If a file replaces existing rules, first run "
+                    + "'ipvlanctl policy apply -f FILE --prune', which adds and removes in one step. Otherwise, "
+                    + "combine rules with labels, prefixes or port ranges."
+            )
+            : null;
     }
 
     private static ImmutableSortedSet<string> KeepExisting(

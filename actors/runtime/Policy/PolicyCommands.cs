@@ -33,12 +33,13 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
 
     public override Refusal? CheckLimits() => InputLimits.CheckLength(("project", Project)) ?? CheckRequest();
 
+    /// <summary>Limits each list separately, so that one request can replace all rules.</summary>
     private Refusal? CheckRequest() =>
-        Allow.Concat(Remove).Sum(r => r.Count) is var count and > RuleSet.MaxRules
+        Math.Max(Allow.Sum(r => r.Count), Remove.Sum(r => r.Count)) is var count and > RuleSet.MaxRules
             ? new(
                 RefusalCodes.RuleInvalid,
-                $"the request has {count} rules, but the limit is {RuleSet.MaxRules}. Combine rules with labels, "
-                    + "prefixes or port ranges."
+                $"the request adds or removes {count} rules, but the limit is {RuleSet.MaxRules}. Combine rules with "
+                    + "labels, prefixes or port ranges."
             )
         : Project is null ? null
         : DesiredNetworks.CheckProject(Project);
@@ -52,13 +53,14 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
         if (refusals.Count == 0 && await context.CatchUp() is { } outdated)
             return outdated;
         var current = models.Catalogue.Current.Policy;
-        var existing = Remove.IsEmpty ? [] : current.Parse().ToList();
-        var remove = Remove.SelectMany(r => FindRules(r, existing, refusals)).Distinct().ToImmutableArray();
+        var remove = Remove.IsEmpty ? [] : FindRemovedRules(current, refusals);
         if (refusals.Count > 0)
             return new Refused([.. refusals.Distinct().Take(MaxRefusals)]);
         var change = new ChangePolicy(context.Now(), add, remove, Prunes && Project is null);
         if (Project is not null)
             change = PolicyRules.ForProject(change, current, Project, Prunes);
+        if (IsDryRun && PolicyRules.CheckSize(change, current) is { } tooLarge)
+            return tooLarge;
         if (!IsDryRun && await Apply(change, context) is { } refused)
             return refused;
         var removed = (change.Prunes ? current.Rules : change.Remove.AsEnumerable()).Except(add).ToList();
@@ -126,30 +128,31 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
     /// <summary>
     /// Refuses a rule that does not exist, because a typo would otherwise leave a connection allowed.
     /// </summary>
-    private static List<string> FindRules(RuleRequest request, List<AllowRule> existing, List<Refusal> refusals)
+    private ImmutableArray<string> FindRemovedRules(RuleSet current, List<Refusal> refusals)
     {
+        var existing = current.Parse().ToLookup(r => (r.From, r.To, r.Ports is null));
+        var requested = Remove.SelectMany(r => r.Read(refusals, isRemoval: true), (r, rule) => (rule, r.Ports.IsEmpty));
         var found = new List<string>();
-        foreach (var rule in request.Read(refusals, isRemoval: true))
+        foreach (var (rule, hasNoPorts) in requested.Distinct())
         {
-            var similar = existing.FindAll(r =>
-                (r.From, r.To, r.Ports is null) == (rule.From, rule.To, rule.Ports is null)
-            );
-            var matches = request.Ports.IsEmpty ? similar : similar.FindAll(r => r == rule);
-            found.AddRange(matches.Select(r => r.Text));
-            if (matches.Count > 0)
+            var similar = existing[(rule.From, rule.To, rule.Ports is null)];
+            if (hasNoPorts ? similar.Any() : current.Rules.Contains(rule.Text))
+            {
+                found.AddRange(hasNoPorts ? similar.Select(r => r.Text) : [rule.Text]);
                 continue;
-            var hint =
-                similar.Count == 0
-                    ? ""
-                    : $" There are rules for {string.Join(", ", similar.Take(10).Select(r => r.Ports))}.";
+            }
+
+            var hint = !similar.Any()
+                ? ""
+                : $" There are rules for {string.Join(", ", similar.Take(10).Select(r => r.Ports))}.";
             var problem =
-                request.Ports.IsEmpty && rule.Ports is not null
+                hasNoPorts && rule.Ports is not null
                     ? $"there is no rule from {rule.From} to {rule.To}"
                     : $"rule '{rule}' does not exist";
             refusals.Add(new(RefusalCodes.RuleUnknown, $"{problem}.{hint} List all with 'ipvlanctl policy ls'."));
         }
 
-        return found;
+        return [.. found.Distinct()];
     }
 }
 

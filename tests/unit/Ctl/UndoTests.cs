@@ -1,5 +1,8 @@
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Listings;
+using IpvlanActors.Domain.Policy;
+using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Tests.Unit.Clients;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
@@ -81,6 +84,26 @@ public sealed class UndoTests : IAsyncLifetime
         Assert.Equal(await Run($"network export web --at {then}"), await Run("network export web"));
         Assert.Matches("10.2.0.0/24", await Run("network export db"));
         Assert.Equal(rules, await Run("policy export"));
+    }
+
+    [Fact]
+    public async Task Replaced_rules_are_restored_although_both_sets_together_exceed_the_limit()
+    {
+        var (earlier, later) = (Enumerable.Range(1, 3000).ToList(), Enumerable.Range(10_001, 3000).ToList());
+        await Run($"policy allow web db {string.Join(',', earlier)}");
+        var (rules, then) = (await Run("policy export"), await GetTime());
+        var replace = new ChangePolicyCommand([ToRule(later)], [ToRule(earlier)]);
+        Assert.IsType<RuleChanges>(await _host.Ask(replace));
+        await File.WriteAllTextAsync(_file, await Run($"network export --at {then}"));
+
+        var dryRun = await Tool.Run($"apply -f {_file} --dry-run", Socket);
+        Assert.Matches("would have 6000 rules.*first run 'ipvlanctl policy apply -f FILE --prune'", dryRun.Error);
+        await Run($"policy apply -f {_file} --prune");
+        await Run($"apply -f {_file}");
+
+        Assert.Equal(rules, await Run("policy export"));
+
+        static RuleRequest ToRule(List<int> ports) => new("web", "db", [string.Join(',', ports)]);
     }
 
     [Theory]
