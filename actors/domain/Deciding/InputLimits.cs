@@ -4,7 +4,7 @@ namespace IpvlanActors.Domain.Deciding;
 /// Request size limits for all APIs, checked before any other validation. They exceed normal use but keep one request
 /// from delaying others. They do not apply to data that is already persisted.
 /// </summary>
-/// <remarks>A test checks that host/manual/api.md documents the same limits.</remarks>
+/// <remarks>A test checks that host/manual/limits.md documents the same limits.</remarks>
 public static class InputLimits
 {
     /// <summary>The maximum length of a network name.</summary>

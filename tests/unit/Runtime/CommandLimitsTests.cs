@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Deciding;
@@ -105,22 +104,6 @@ public class CommandLimitsTests
         });
         var longName = new CreateNetworkCommand(network with { Name = new('n', Huge) });
         Domains.Refused(RefusalCodes.NameInvalid, CheckLimits(longName), $"{Huge} characters");
-    }
-
-    [Fact]
-    public void Limits_are_documented_in_the_manual()
-    {
-        var file = Path.Combine(Repository.Root, "host/manual/api.md");
-        var section = File.ReadAllText(file)
-            .Split("\n## ")
-            .Single(s => s.StartsWith("Request limits\n", StringComparison.Ordinal));
-        Assert.All(typeof(InputLimits).GetFields().Select(f => (int)f.GetRawConstantValue()!), limit =>
-            Assert.Contains(
-                string.Create(CultureInfo.InvariantCulture, $"| {limit:N0} "),
-                section,
-                StringComparison.Ordinal
-            )
-        );
     }
 
     private static IEnumerable<Type> Commands() =>
