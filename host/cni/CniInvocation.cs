@@ -91,8 +91,8 @@ internal sealed record CniEnvironment(Stream Input, Stream Output, Func<string, 
     /// <summary>The stream for user-facing warnings, which the protocol has no field for.</summary>
     public Stream Warnings { get; init; } = Stream.Null;
 
-    /// <summary>The file used to detect whether the process runs in a user namespace.</summary>
-    public string UidMapPath { get; init; } = "/proc/self/uid_map";
+    /// <summary>The mount point of procfs, which shows whether the process runs in a user namespace.</summary>
+    public string ProcPath { get; init; } = "/proc";
 
     /// <summary>
     /// The timeout for a response from ipvland. Slightly longer than the daemon's own command timeout.

@@ -232,14 +232,17 @@ internal sealed class NetavarkPlugin
     }
 }
 
-/// <summary>Detects and rejects rootless Podman, which runs in its own user namespace.</summary>
+/// <summary>
+/// Rejects rootless Podman, which runs in a user namespace of its own. Root in an unprivileged system container, such
+/// as an LXC guest, is also in a user namespace, but shares it with the guest's init process.
+/// </summary>
 internal static class RootlessGuard
 {
     public static void ThrowIfRootless(CniEnvironment environment)
     {
         // Only the initial user namespace is expected to map all IDs to themselves.
-        var map = File.ReadAllText(environment.UidMapPath).Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
-        if (map is not ["0", "0", "4294967295"])
+        var map = ReadUidMap(environment, "self");
+        if (map is not ["0", "0", "4294967295"] && !IsMapOfInit(environment, map))
         {
             throw new CniException(
                 CniCode.Unsupported,
@@ -248,4 +251,20 @@ internal static class RootlessGuard
             );
         }
     }
+
+    private static bool IsMapOfInit(CniEnvironment environment, string[] map)
+    {
+        try
+        {
+            return ReadUidMap(environment, "1").SequenceEqual(map, StringComparer.Ordinal);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false; // The mount option hidepid hides the init process, but not from root.
+        }
+    }
+
+    private static string[] ReadUidMap(CniEnvironment environment, string process) =>
+        File.ReadAllText(Path.Combine(environment.ProcPath, process, "uid_map"))
+            .Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
 }

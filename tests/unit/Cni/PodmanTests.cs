@@ -266,13 +266,31 @@ public sealed partial class PodmanTests : IAsyncLifetime
         );
     }
 
-    [Fact]
-    public async Task Rootless_Podman_is_rejected_with_a_hint_to_use_sudo()
+    [Theory]
+    [InlineData("0 1000 1\n1 100000 65536", "0 4294967295 4294967295", true)]
+    [InlineData("0 1000 1", "0 4294967295 65536", true)] // A user of an LXC guest.
+    [InlineData("0 1000 1", null, true)]
+    [InlineData("0 100000 65536", "0 100000 65536", false)] // Root of an LXC guest.
+    public async Task Podman_is_rejected_as_rootless_only_in_its_own_user_namespace(
+        string own,
+        string? init,
+        bool isRootless
+    )
     {
-        var map = Path.Combine(_cni.PluginDirectory, "uid_map");
-        await File.WriteAllTextAsync(map, "         0       1000          1\n         1     100000      65536\n");
-        var result = await Run(Network(""), ["create"], Stream.Null, map);
-        Assert.Contains("Run Podman with sudo", Error(result), StringComparison.Ordinal);
+        var proc = Path.Combine(_cni.PluginDirectory, "proc");
+        foreach (var (process, map) in new[] { ("self", own), ("1", init) })
+        {
+            var directory = Directory.CreateDirectory(Path.Combine(proc, process)).FullName;
+            if (map is not null)
+                await File.WriteAllTextAsync(Path.Combine(directory, "uid_map"), map);
+        }
+
+        var result = await Run(Network(""), ["create"], Stream.Null, proc);
+
+        if (isRootless)
+            Assert.Contains("Run Podman with sudo", Error(result), StringComparison.Ordinal);
+        else
+            Assert.True(result.Exit == 0, result.Out);
     }
 
     private IEnumerable<HealthCondition> Findings() =>
@@ -329,7 +347,7 @@ public sealed partial class PodmanTests : IAsyncLifetime
         JsonObject input,
         string[] args,
         Stream warnings,
-        string uidMap = "/proc/self/uid_map",
+        string proc = "/proc",
         TimeSpan startupTimeout = default
     ) =>
         Task.Factory.StartNew(
@@ -343,7 +361,7 @@ public sealed partial class PodmanTests : IAsyncLifetime
                 )
                 {
                     Warnings = warnings,
-                    UidMapPath = uidMap,
+                    ProcPath = proc,
                 };
                 var code = NetavarkPlugin.Run(environment, args, startupTimeout);
                 return new CniRunResult(code, Encoding.UTF8.GetString(output.ToArray()));
