@@ -115,7 +115,7 @@ public static class RefusalCodes
     /// <summary>The cluster has issued no certificate to this name, or it expired long ago.</summary>
     public const string CredentialUnknown = "credential-unknown";
 
-    /// <summary>The joining host was cloned or retired, and is taking a new ID. ipvlanctl then joins again.</summary>
+    /// <summary>The host was cloned, retired or renamed, and takes a new ID or name. ipvlanctl then retries.</summary>
     public const string IdentityChanged = "identity-changed";
 
     /// <summary>The clocks of two hosts differ too much for certificates to be issued.</summary>

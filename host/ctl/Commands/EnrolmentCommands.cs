@@ -24,15 +24,7 @@ internal static class EnrolmentCommands
             Fields = c => c.TokenCreatedReply,
         }
             .With(advertise)
-            .WithAction(globals, s =>
-                s.SendAndHandle(
-                    HttpMethod.Post,
-                    "v1/cluster/init",
-                    JsonSerializer.SerializeToUtf8Bytes(new(s.Get(advertise)), ContractJson.Default.InitClusterRequest),
-                    body => s.Render(body, s.Json, c => c.TokenCreatedReply, JoinTokenCommands.WriteJoinCommand),
-                    () => GetProgress(s)
-                )
-            );
+            .WithAction(globals, s => s.CatchInvalidResponse(() => Init(s, new(s.Get(advertise)))));
     }
 
     public static Verb Join(GlobalOptions globals)
@@ -65,27 +57,44 @@ internal static class EnrolmentCommands
             .WithAction(globals, s => s.CatchInvalidResponse(() => Leave(s, s.Get(force))));
     }
 
-    /// <summary>A cloned or retired host takes a new identity at the first attempt, and joins at the second.</summary>
+    private static async Task<int> Init(Session session, InitClusterRequest request)
+    {
+        var json = JsonSerializer.SerializeToUtf8Bytes(request, ContractJson.Default.InitClusterRequest);
+        var response = await Enrol(session, "v1/cluster/init", json, mayRetry: true);
+        return response is NodeCallSuccess(var body)
+            ? session.Render(body, session.Json, c => c.TokenCreatedReply, JoinTokenCommands.WriteJoinCommand)
+            : session.ReportError(response);
+    }
+
     private static async Task<int> Join(Session session, JoinClusterRequest request)
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(request, ContractJson.Default.JoinClusterRequest);
-        var host = await GetHostId(session);
-        var response = await Send();
-        if (
-            response is NodeCallError { Reasons: [{ Code: RefusalCodes.IdentityChanged }] }
-            && request.Token is not null
-            && await WaitForNewIdentity(session, host)
-        )
-        {
-            response = await Send();
-        }
-
+        var response = await Enrol(session, "v1/cluster/join", json, mayRetry: request.Token is not null);
         return response is NodeCallSuccess(var body)
             ? session.Render(body, session.Json, c => c.EnrolmentStatus, WriteJoined)
             : session.ReportError(response);
+    }
 
-        Task<NodeCallResult> Send() =>
-            session.SendWithProgress(HttpMethod.Post, "v1/cluster/join", json, () => GetProgress(session));
+    /// <summary>
+    /// Sends a request, and repeats it after the node has restarted with a new ID or name. A renamed clone needs both.
+    /// </summary>
+    private static async Task<NodeCallResult> Enrol(Session session, string path, byte[] json, bool mayRetry)
+    {
+        const int MaxRestarts = 2;
+        for (var restarts = 0; ; restarts++)
+        {
+            var before = await GetStatus(session);
+            var response = await session.SendWithProgress(HttpMethod.Post, path, json, () => GetProgress(session));
+            if (
+                response is not NodeCallError { Reasons: [{ Code: RefusalCodes.IdentityChanged }] }
+                || !mayRetry
+                || restarts == MaxRestarts
+                || !await WaitForStatus(session, now => (now.HostId, now.Host) != (before?.HostId, before?.Host))
+            )
+            {
+                return response;
+            }
+        }
     }
 
     private static async Task<int> Leave(Session session, bool force)
@@ -106,16 +115,17 @@ internal static class EnrolmentCommands
         var response = await session.Send(HttpMethod.Post, force ? "v1/cluster/leave?force=true" : "v1/cluster/leave");
         if (response is not NodeCallSuccess({ Length: > 0 } body))
             return response;
-        return await WaitForNewIdentity(session, Session.Read(body, c => c.LeaveReply).PreviousHostId)
+        var previous = Session.Read(body, c => c.LeaveReply).PreviousHostId;
+        return await WaitForStatus(session, now => now.HostId != previous)
             ? response
             : new NodeCallUnreachable("this host has left the cluster, but ipvland is not ready. Check its log");
     }
 
-    private static async Task<bool> WaitForNewIdentity(Session session, string? previous)
+    private static async Task<bool> WaitForStatus(Session session, Func<NodeStatus, bool> condition)
     {
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < session.Environment.RequestTimeout; )
         {
-            if (await GetHostId(session) is { } current && current != previous)
+            if (await GetStatus(session) is { } status && condition(status))
                 return true;
             await Task.Delay(PollInterval);
         }
@@ -123,9 +133,9 @@ internal static class EnrolmentCommands
         return false;
     }
 
-    private static async Task<string?> GetHostId(Session session) =>
+    private static async Task<NodeStatus?> GetStatus(Session session) =>
         await session.Send(HttpMethod.Get, "v1/status") is NodeCallSuccess(var status)
-            ? Session.Read(status, c => c.NodeStatus).HostId
+            ? Session.Read(status, c => c.NodeStatus)
             : null;
 
     /// <summary>Describes the blocks and routes that this host has yet to release.</summary>

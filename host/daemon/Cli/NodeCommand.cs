@@ -77,7 +77,7 @@ public static class NodeCommand
     /// <summary>Returns the default configuration file, or null if it does not exist.</summary>
     internal static string? FindConfigFile() => File.Exists(DefaultConfigFile) ? DefaultConfigFile : null;
 
-    /// <summary>Runs a node until it is stopped, has left its cluster or needs a new ID.</summary>
+    /// <summary>Runs a node until it is stopped, has left its cluster or needs a new ID or name.</summary>
     /// <returns>The configuration with which to start a node with a new identity, or null to exit.</returns>
     private static async Task<SettingValues?> RunNode(
         SettingValues config,
@@ -135,7 +135,8 @@ public static class NodeCommand
         daemon.Kubernetes?.Start(jobs);
 
         var ended = node.Context.Ended.Task;
-        var isStopping = await WaitForShutdown(Task.WhenAny(daemon.Enrolment.WhenLeft, ended), cancellationToken);
+        var restart = Task.WhenAny(daemon.Enrolment.WhenLeft, daemon.Enrolment.WhenRenamed, ended);
+        var isStopping = await WaitForShutdown(restart, cancellationToken);
         if (isStopping)
             Systemd.NotifyStopping();
         await jobs.DisposeAsync();

@@ -35,6 +35,9 @@ public sealed record DaemonSettings(
     /// <summary>The result of <c>cluster init</c> or <c>cluster join</c>, or null if neither applies.</summary>
     public EnrolmentRecord? Enrolment { get; private init; }
 
+    /// <summary>Whether the host name is the machine's, and not a configured or enrolled one.</summary>
+    public bool UsesMachineName { get; private init; }
+
     public IdentityRecord Identity { get; private init; } = IdentityRecord.Empty;
 
     /// <summary>
@@ -140,6 +143,7 @@ public sealed record DaemonSettings(
         )
         {
             Enrolment = enrolment,
+            UsesMachineName = config.Get(HostKeys.Name) is null,
             Identity = IdentityRecord.Read(config.Get(HostKeys.Data)) ?? IdentityRecord.Empty,
             ManualSetting = manual,
             Advertise = config.Get(ClusterKeys.Advertise),

@@ -13,7 +13,10 @@ internal static class EnrolmentChecks
 
     public static Refusal? CheckSettings(EnrolmentService enrolment)
     {
-        if ((enrolment.CheckNotManual() ?? HostCertificates.CheckName(enrolment.Node.HostName)) is { } refusal)
+        var refusal = enrolment.CheckNotManual()
+            ?? enrolment.RestartIfRenamed()
+            ?? HostCertificates.CheckName(enrolment.Node.HostName);
+        if (refusal is not null)
             return refusal;
         Setting? unsupported = enrolment.Settings switch
         {

@@ -21,6 +21,7 @@ internal sealed class EnrolmentService(DaemonContext daemon)
     /// <summary>Holds an item while an operation runs.</summary>
     private readonly Channel<bool> _running = Channel.CreateBounded<bool>(1);
     private readonly TaskCompletionSource _left = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _renamed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public DaemonContext Daemon => daemon;
 
@@ -43,6 +44,9 @@ internal sealed class EnrolmentService(DaemonContext daemon)
 
     /// <summary>Completes when the host has left its cluster and the node must restart.</summary>
     public Task WhenLeft => _left.Task;
+
+    /// <summary>Completes when the node must restart to take the machine's new name.</summary>
+    public Task WhenRenamed => _renamed.Task;
 
     /// <summary>The current step of a running command, or empty.</summary>
     public string Progress { get; set; } = "";
@@ -118,6 +122,8 @@ internal sealed class EnrolmentService(DaemonContext daemon)
         {
             if (WhenLeft.IsCompleted)
                 return new Refusal(RefusalCodes.NotReady, "this host is leaving its cluster. Retry shortly.");
+            if (WhenRenamed.IsCompleted)
+                return new Refusal(RefusalCodes.NotReady, "ipvland is restarting under a new name. Retry shortly.");
             using var deadline = new CancellationTokenSource(OperationTimeout);
             return await Task.Run(() => operation(deadline.Token), CancellationToken.None);
         }
@@ -133,6 +139,24 @@ internal sealed class EnrolmentService(DaemonContext daemon)
     }
 
     public void MarkLeft() => _left.TrySetResult();
+
+    /// <summary>
+    /// Restarts a standalone node whose machine has been renamed, because enrolment makes the name permanent. The
+    /// daemon of a cloned machine usually starts under the template's name.
+    /// </summary>
+    /// <returns>The refusal of the current request, or null if the name is up to date.</returns>
+    public Refusal? RestartIfRenamed()
+    {
+        var name = Environment.MachineName;
+        if (Settings is not { Enrolment: null, UsesMachineName: true } || name == Node.HostName)
+            return null;
+        _renamed.TrySetResult();
+        return new(
+            RefusalCodes.IdentityChanged,
+            $"this machine was renamed from {Node.HostName} to {name}, and ipvland is restarting under the new name. "
+                + "Retry in a few seconds."
+        );
+    }
 
     public string GetPin()
     {
