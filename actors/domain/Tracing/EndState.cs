@@ -156,6 +156,12 @@ public sealed record ProbeResult(int Sent, TimeSpan? RoundTrip)
     /// <summary>The size of the largest packet that was echoed, or 0 if it was not measured.</summary>
     public int LargestPacket { get; init; }
 
+    /// <summary>The number of requests that measured packet loss, or 0 if it was not measured.</summary>
+    public int SeriesSent { get; init; }
+
+    /// <summary>How many of <see cref="SeriesSent"/> got no reply.</summary>
+    public int SeriesLost { get; init; }
+
     public PortState Port { get; init; }
 }
 

@@ -43,4 +43,8 @@ public sealed record InspectedEndpoint(Sandbox Sandbox, string Alias, LinkName P
 /// <param name="EchoId">The identifier of the small echo requests, by which both hosts capture them.</param>
 /// <param name="Mtu">The largest packet size to test, or 0 for the MTU of the container's link.</param>
 /// <param name="Port">The TCP port to connect to, or 0 for none.</param>
-public sealed record ProbePlan(ushort EchoId, int Mtu, ushort Port);
+public sealed record ProbePlan(ushort EchoId, int Mtu, ushort Port)
+{
+    /// <summary>Whether to send a series of requests after the first reply, and count those without a reply.</summary>
+    public bool MeasuresLoss { get; init; }
+}

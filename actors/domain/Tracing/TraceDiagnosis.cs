@@ -8,6 +8,9 @@ namespace IpvlanActors.Domain.Tracing;
 /// </summary>
 public sealed class TraceDiagnosis
 {
+    /// <summary>The packet loss from which a path counts as broken. A smaller loss is only mentioned.</summary>
+    private const int BrokenLossPercent = 10;
+
     private readonly TraceEnd _source;
     private readonly TraceEnd _target;
     private readonly ProbeResult? _probe;
@@ -234,7 +237,8 @@ public sealed class TraceDiagnosis
         return _probe switch
         {
             null => DescribeMissingProbe(),
-            { RoundTrip: { } time } => Verdict.Ok(
+            { RoundTrip: { } time } => CheckLoss(
+                _probe,
                 string.Create(CultureInfo.InvariantCulture, $"{ping} took {time.TotalMilliseconds:0.0#} ms")
             ),
             _ when HasResponded => Verdict.Ok($"{ping} got no reply, but TCP did"),
@@ -249,6 +253,24 @@ public sealed class TraceDiagnosis
             ),
             _ => Verdict.Broken($"{ping} got no reply to {_probe.Sent} requests", DescribeSilence()),
         };
+    }
+
+    /// <param name="success">The description of the first reply.</param>
+    private Verdict CheckLoss(ProbeResult probe, string success)
+    {
+        if (probe is not { SeriesSent: > 0, SeriesLost: > 0 })
+            return Verdict.Ok(success);
+        var percent = 100L * probe.SeriesLost / probe.SeriesSent;
+        var text = $"{success}, but {probe.SeriesLost} of {probe.SeriesSent} further pings were lost ({percent} %)";
+        if (percent < BrokenLossPercent)
+            return Verdict.Ok(text);
+        var fix =
+            $"Look for errors and drops with 'ip -s link' on {_source.Host}, and on the switches and links up to "
+            + $"{(_target.IsContainer ? _target.Host : _target.Name)}. Also check for bandwidth limits, and for a "
+            + "firewall that limits the rate of pings.";
+
+        // Routers and appliances often limit their replies to ping, but forward other traffic without loss.
+        return _target.IsContainer ? Verdict.Broken(text, fix) : Verdict.Unverified(text, fix);
     }
 
     private string DescribeSilence()

@@ -36,7 +36,7 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
         var (selection, refusal) = Select(context.Models);
         if (selection is null)
             return refusal!;
-        var (source, target) = await Probe(context.Node, selection, (ushort)(Port ?? 0));
+        var (source, target) = await Probe(context.Node, selection, (ushort)(Port ?? 0), measuresLoss: true);
         var report = TraceDiagnosis.Diagnose(
             source,
             target,
@@ -83,7 +83,8 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
         NodeContext node,
         TraceSelection selection,
         ushort port = 0,
-        int? mtu = null
+        int? mtu = null,
+        bool measuresLoss = false
     )
     {
         var (source, sourceAddress, target, targetAddress) = selection;
@@ -97,7 +98,7 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
         mtu ??= Math.Clamp(targetEnd.State?.Link?.Mtu ?? 0, 0, ushort.MaxValue);
         var probe = new TraceSourceQuery(
             new(source.Endpoint, sourceAddress, targetAddress),
-            new(echoId, mtu.Value, port),
+            new(echoId, mtu.Value, port) { MeasuresLoss = measuresLoss },
             PingsFromHost: target is null
         );
         var sourceEnd = await Query(node, source, sourceAddress, probe, SourceTimeout);

@@ -6,7 +6,7 @@ namespace IpvlanActors.Netlink.Icmp;
 
 /// <summary>
 /// Pings a peer and measures the path MTU, for <c>trace</c> and <c>doctor</c>. The peer's kernel replies, so the result
-/// does not depend on its daemon. Pinging takes at most 1.5 s, and measuring the MTU 4 s.
+/// does not depend on its daemon. Pinging takes at most 1.5 s, measuring the MTU 4 s, and measuring loss 2.1 s.
 /// </summary>
 public static class Pinger
 {
@@ -14,6 +14,9 @@ public static class Pinger
 
     /// <summary>The rounds span more than one second, so that a lost ARP request is repeated in time.</summary>
     internal const int Rounds = 6;
+
+    /// <summary>A series of this length shows a loss of 10 % in 19 of 20 traces.</summary>
+    internal const int SeriesLength = 30;
 
     /// <summary>The rounds of a ping from the host, which usually knows its neighbours already.</summary>
     private const int HostRounds = 4;
@@ -24,6 +27,7 @@ public static class Pinger
     private const int SizesPerRound = 8;
 
     private static readonly TimeSpan RoundTimeout = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan SeriesInterval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan MtuTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Returns whether a peer replies to requests that are sent through a link.</summary>
@@ -91,6 +95,30 @@ public static class Pinger
         }
 
         return result;
+    }
+
+    /// <summary>Sends a series of small requests, and returns how many got no reply.</summary>
+    internal static async Task<int> CountLost(EchoSocket socket, Ip peer, ushort id, TimeSpan roundTrip)
+    {
+        var unanswered = new HashSet<int>();
+        for (ushort sequence = 0; sequence < SeriesLength; sequence++)
+        {
+            unanswered.Add(sequence);
+            socket.Send(peer, id, sequence, SmallPacket);
+            await Collect();
+        }
+
+        var sentAt = Stopwatch.GetTimestamp();
+        while (unanswered.Count > 0 && Stopwatch.GetElapsedTime(sentAt) < RoundTimeout + roundTrip)
+            await Collect();
+        return unanswered.Count;
+
+        // Reading after the delay counts every reply that has arrived, even if this thread runs late.
+        async Task Collect()
+        {
+            await Task.Delay(SeriesInterval);
+            unanswered.ExceptWith(socket.Drain(id).Where(r => r.Error is null).Select(r => (int)r.Sequence));
+        }
     }
 
     /// <summary>

@@ -50,11 +50,16 @@ public sealed class PathInspector : IPathInspector
         {
             var mtu = Math.Min(container.Link.Mtu, plan.Mtu > 0 ? plan.Mtu : int.MaxValue);
 
-            // Another identifier keeps the large packets out of the captures.
+            // Other identifiers keep the further packets out of the captures.
             var (expected, largest) = Wait(
                 Pinger.MeasureMtu(echo, endpoint.Peer, (ushort)~plan.EchoId, mtu, roundTrip)
             );
             result = result with { ExpectedMtu = expected, LargestPacket = largest };
+            if (plan.MeasuresLoss)
+            {
+                var lost = Wait(Pinger.CountLost(echo, endpoint.Peer, (ushort)(plan.EchoId ^ 0x8000), roundTrip));
+                result = result with { SeriesSent = Pinger.SeriesLength, SeriesLost = lost };
+            }
         }
 
         if (plan.Port == 0)

@@ -136,6 +136,20 @@ public sealed class TraceTests(TraceFixture lab) : IClassFixture<TraceFixture>, 
     }
 
     [LabFact]
+    public async Task Packet_loss_is_reported_with_its_rate()
+    {
+        await lab.WaitUntilHealthy("wide1", "wide2");
+        var target = lab.GetNamespace("wide2");
+        const string Rules =
+            "add table ip loss; add chain ip loss in { type filter hook input priority 0; }; "
+            + "add rule ip loss in icmp type echo-request numgen inc mod 3 == 2 drop";
+        (await target.Run("nft", Rules)).EnsureSuccess();
+        _repairs.Push(() => target.Run("nft", "delete table ip loss"));
+
+        AssertBroken(await lab.Trace("wide1", "wide2"), "probe", "10 of 30 further pings were lost");
+    }
+
+    [LabFact]
     public async Task MTU_black_hole_is_reported_with_the_largest_size_that_passes()
     {
         await lab.WaitUntilHealthy("flat1", "flat2");

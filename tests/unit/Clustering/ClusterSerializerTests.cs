@@ -72,6 +72,21 @@ public class ClusterSerializerTests() : ActorTestBase(ClusterSerializer.Config)
         AssertRoundTrips(new TraceStateReply(new() { GatewayLink = "ipvnat-1", DroppedBy = "a rule" }));
 
     [Fact]
+    public void Trace_messages_carry_the_measurement_of_packet_loss()
+    {
+        var query = Tracing.TraceSamples.Messages.OfType<TraceSourceQuery>().Single();
+        AssertRoundTrips(query with { Plan = query.Plan with { MeasuresLoss = true } });
+        AssertRoundTrips(
+            new TraceStateReply(
+                new()
+                {
+                    Probe = new(3, null) { SeriesSent = 30, SeriesLost = 10 },
+                }
+            )
+        );
+    }
+
+    [Fact]
     public void History_replies_carry_restores_and_the_end_of_a_voter_s_copy()
     {
         var time = DateTimeOffset.FromUnixTimeSeconds(7);

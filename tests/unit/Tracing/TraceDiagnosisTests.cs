@@ -256,6 +256,11 @@ public sealed class TraceDiagnosisTests
             "port",
             "port 80 of db refuses"
         ),
+        ["packet loss"] = (
+            Trace(Source with { Probe = Answered with { SeriesSent = 30, SeriesLost = 3 } }, Target),
+            "probe",
+            @"3 of 30 further pings were lost \(10 %\).*'ip -s link' on h1.* up to h2"
+        ),
         ["MTU black hole"] = (
             Trace(Source with { Probe = Answered with { LargestPacket = 1400 } }, Target),
             "mtu",
@@ -264,6 +269,24 @@ public sealed class TraceDiagnosisTests
     };
 
     public static TheoryData<string> FaultNames => [.. Faults.Keys];
+
+    [Theory]
+    [InlineData(2, true, StepStatus.Ok)]
+    [InlineData(25, false, StepStatus.Unverified)]
+    public void Loss_is_only_mentioned_if_it_is_small_or_may_be_a_rate_limit(
+        int lost,
+        bool isContainer,
+        StepStatus status
+    )
+    {
+        var trace = Trace(Source with { Probe = Answered with { SeriesSent = 30, SeriesLost = lost } }, Target);
+        if (!isContainer)
+            trace = TraceDiagnosis.Diagnose(trace.Source, Server);
+
+        var step = trace.Steps.Single(s => s.Name == "probe");
+        Assert.Equal(("reachable", status), (trace.Outcome, step.Status));
+        Assert.Contains($"{lost} of 30 further pings were lost", step.Text, StringComparison.Ordinal);
+    }
 
     [Theory]
     [MemberData(nameof(FaultNames))]

@@ -16,7 +16,10 @@ internal static partial class TraceMapping
     public static TraceSourceQuery ToDomain(Wire.TraceSourceQuery proto) =>
         new(
             Read(proto.End),
-            new(ToUInt16(proto.EchoId, "echo ID"), ToUInt16(proto.Mtu, "MTU"), ToUInt16(proto.Port, "port")),
+            new(ToUInt16(proto.EchoId, "echo ID"), ToUInt16(proto.Mtu, "MTU"), ToUInt16(proto.Port, "port"))
+            {
+                MeasuresLoss = proto.MeasuresLoss,
+            },
             proto.PingsFromHost
         );
 
@@ -128,6 +131,8 @@ internal static partial class TraceMapping
                 RepliesToHost = proto.RepliesToHost,
                 ExpectedMtu = proto.ExpectedMtu,
                 LargestPacket = proto.LargestPacket,
+                SeriesSent = proto.SeriesSent,
+                SeriesLost = proto.SeriesLost,
                 Port = ValuesMapping.ToEnum<PortState>(proto.PortState),
             };
 
