@@ -70,11 +70,18 @@ public sealed record ReserveNetwork(
     /// another. Empty if the caller does not want to share one.
     /// </summary>
     public ImmutableArray<NetworkId> Compared { get; init; } = [];
+
+    /// <inheritdoc cref="ReserveUpdate.Updating"/>
+    public IEnumerable<NetworkSpec> Updating { get; init; } = [];
 }
 
 /// <summary>Checks a network's next revision against the cluster, and reserves the subnets that it adds.</summary>
 public sealed record ReserveUpdate(Stamp Stamp, NetworkId Network, NetworkSpec Spec, bool IsDryRun)
-    : RegistryCommand(Stamp);
+    : RegistryCommand(Stamp)
+{
+    /// <summary>The definitions that other networks' updates are about to journal.</summary>
+    public IEnumerable<NetworkSpec> Updating { get; init; } = [];
+}
 
 /// <summary>Records the definition in a network's own journal, once an update has ended or was interrupted.</summary>
 public sealed record RedefineNetwork(Stamp Stamp, NetworkId Network, NetworkSpec Spec) : RegistryCommand(Stamp);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using IpvlanActors.Domain.Enrolment;
 using IpvlanActors.Domain.Policy;
+using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Domain.Registry;
 
@@ -213,6 +214,8 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
 
         if (state.FindParentConflict(command.Network, spec) is { } other)
             return Refuse(RefusalCodes.ParentInUse, ParentUsageIndex.FormatConflict(spec, spec.Parents.Name, other));
+        if (ServiceAddressOption.CheckUnique(spec, null, state.Networks.Values.Concat(command.Updating)) is { } shared)
+            return Refuse(shared.Code, shared.Text);
         if (!spec.WantsDefaultSubnet)
             return Accept(new NetworkNameReserved(command.Stamp, command.Network, spec));
 

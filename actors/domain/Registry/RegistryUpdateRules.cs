@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.ServiceAddresses;
+
 namespace IpvlanActors.Domain.Registry;
 
 /// <summary>Checks a network update against the other networks.</summary>
@@ -11,7 +13,9 @@ internal static class RegistryUpdateRules
     {
         if (!state.Networks.TryGetValue(c.Network, out var current))
             return Outcome.Refuse<RegistryEvent>(RefusalCodes.NetworkUnknown, "the network has been removed.");
-        if (CheckOtherNetworks(c.Network, c.Spec, state) is { } refusal)
+        var refusal = CheckOtherNetworks(c.Network, c.Spec, state)
+            ?? ServiceAddressOption.CheckUnique(c.Spec, current, state.Networks.Values.Concat(c.Updating));
+        if (refusal is not null)
             return new Decision<RegistryEvent>.Refused(refusal);
         var added = c.Spec.Subnets.RemoveAll(s => current.Subnets.Any(old => old.Prefix.Contains(s.Prefix)));
         if (added.IsEmpty || c.IsDryRun)

@@ -69,6 +69,29 @@ public static class ServiceAddressOption
         }
     }
 
+    /// <summary>
+    /// Refuses an address that another network lists. Disjoint subnets do not rule that out, because with NAT, DHCP or
+    /// SLAAC the address is outside them.
+    /// </summary>
+    /// <param name="current">The definition before an update, whose addresses are not checked again, or null.</param>
+    internal static Refusal? CheckUnique(NetworkSpec spec, NetworkSpec? current, IEnumerable<NetworkSpec> others)
+    {
+        var added = GetAll(spec).Select(s => s.Address).Except(GetAll(current).Select(s => s.Address)).ToHashSet();
+        foreach (var other in added.Count > 0 ? others : [])
+        {
+            if (GetAll(other).FirstOrDefault(s => added.Contains(s.Address)) is { } taken)
+            {
+                return new(
+                    RefusalCodes.AddressInUse,
+                    $"{taken.Address} is already a service address of network {other.Name}. Choose another address, "
+                        + "or remove it there first."
+                );
+            }
+        }
+
+        return null;
+    }
+
     private static string? FindProblem(
         Ip address,
         ImmutableSortedDictionary<string, string> options,

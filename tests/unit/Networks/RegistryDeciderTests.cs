@@ -184,6 +184,29 @@ public class RegistryDeciderTests
     }
 
     [Fact]
+    public void Service_address_of_another_network_is_refused_even_while_its_update_is_in_progress()
+    {
+        const string Nat = "parent=eth0 nat=on";
+        const string Claim = $"{Nat} service_address=192.0.2.9@web";
+        var (first, second) = (Spec("10.1.0.0/16", Claim, name: "a"), Spec("10.2.0.0/16", Claim, name: "b"));
+        var update = new ReserveUpdate(At(), Network('2'), second, IsDryRun: false);
+        AssertRefused(Reserve('2', second) with { Updating = [first] });
+        Execute(Reserve('2', Spec("10.2.0.0/16", Nat, name: "b")));
+        AssertRefused(update with { Updating = [first] });
+
+        Execute(Reserve('1', first));
+        AssertRefused(update);
+        AssertRefused(Reserve('3', Spec("192.0.2.0/24", "parent=eth1 service_address=192.0.2.9:53@dns", name: "c")));
+
+        // A duplicate from an older version or a merge does not block other changes.
+        Execute(new RedefineNetwork(At(), Network('2'), second));
+        Execute(update);
+
+        void AssertRefused(RegistryCommand command) =>
+            Refused(RefusalCodes.AddressInUse, Decide(command), "192.0.2.9 is already a service address of network a");
+    }
+
+    [Fact]
     public void A_network_is_found_by_its_exact_name()
     {
         Execute(Reserve('1', Spec("10.1.0.0/16", name: "web")));

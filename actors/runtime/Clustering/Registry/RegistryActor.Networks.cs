@@ -19,7 +19,7 @@ internal sealed partial class RegistryActor
     private readonly HashSet<NetworkId> _replaying = [default];
 
     /// <summary>The stamp of each network's update in progress.</summary>
-    private readonly Dictionary<NetworkId, Stamp> _updating = [];
+    private readonly Dictionary<NetworkId, UpdateNetworkRequest> _updating = [];
 
     /// <summary>Starts the networks' actors, which replay their journals.</summary>
     private void Replay(IEnumerable<NetworkId> networks)
@@ -169,6 +169,7 @@ internal sealed partial class RegistryActor
         {
             Pools = request.Pools,
             Compared = request.Compared,
+            Updating = GetOtherUpdates(request.Network),
         };
         Decide(reserve, refusal =>
         {
@@ -191,10 +192,10 @@ internal sealed partial class RegistryActor
     /// </summary>
     private void BeginUpdate(NetworkId network, UpdateNetworkRequest request, IActorRef replyTo)
     {
-        if (!_updating.TryAdd(network, request.Stamp))
+        if (!_updating.TryAdd(network, request))
         {
             replyTo.Tell(
-                request.Stamp.IsAttemptOf(_updating[network])
+                request.Stamp.IsAttemptOf(_updating[network].Stamp)
                     ? new RegistryRefused(AttemptInProgress)
                     : Refuse(
                         RefusalCodes.NotReady,
@@ -206,7 +207,10 @@ internal sealed partial class RegistryActor
 
         // The reservation omits the request's ID, because the update can still be refused.
         Decide(
-            new ReserveUpdate(request.Stamp with { RequestId = 0 }, network, request.Spec, request.IsDryRun),
+            new ReserveUpdate(request.Stamp with { RequestId = 0 }, network, request.Spec, request.IsDryRun)
+            {
+                Updating = GetOtherUpdates(network),
+            },
             refusal =>
             {
                 node.CrashPoint("network-update.reserved");
@@ -223,6 +227,9 @@ internal sealed partial class RegistryActor
             }
         );
     }
+
+    private List<NetworkSpec> GetOtherUpdates(NetworkId network) =>
+        [.. _updating.Where(u => u.Key != network && !u.Value.IsDryRun).Select(u => u.Value.Spec)];
 
     private void EndUpdate(NetworkUpdateEnded ended)
     {
