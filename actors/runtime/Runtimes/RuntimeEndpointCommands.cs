@@ -46,6 +46,8 @@ public sealed record CreateEndpointCommand(string Network, EndpointId Endpoint, 
         var request = EndpointRequestReader.Read(this, id, network is { UsesDhcp: true });
         if (request.Refused is { } invalid)
             return invalid;
+        if (context.FindEndpoint(Endpoint) is null && await CheckParent(id, context) is { } missing)
+            return missing;
 
         var claim = new JoinClaim(id, Endpoint.Short, Sandbox: null).WithMappings(Publish);
         var mac = new MacRequest(id, Endpoint, Spec.Mac, Identity) { Address = request.Value.Ip4 ?? request.Value.Ip6 };
@@ -58,6 +60,23 @@ public sealed record CreateEndpointCommand(string Network, EndpointId Endpoint, 
             return await context.AskNetwork(create);
         });
         return result.Map(endpoint => new EndpointReply(endpoint));
+    }
+
+    /// <summary>
+    /// Refuses a network whose parent link is missing. The hand-over would fail too, but dockerd then removes the
+    /// network from the container's configuration, together with its fixed address.
+    /// </summary>
+    private static async Task<Refusal?> CheckParent(NetworkId id, CommandContext context)
+    {
+        var network = context.Models.View.Current.Networks.GetValueOrDefault(id);
+        if (network is not { Spec.HasNat: false, Parent: { Made: not ParentKind.Container } parent })
+            return null;
+
+        // The last reconciliation may not have seen a link that has just appeared.
+        var link = context.Models.Kernel.Current.Observed.Link(parent.Name) ?? await context.Kernel.Find(parent.Name);
+        return link is null
+            ? new(RefusalCodes.ParentMissing, $"parent link {parent.Name} is missing. Restore it, then retry.")
+            : null;
     }
 
     private async Task<Result<EndpointState>> CreateWithLease(

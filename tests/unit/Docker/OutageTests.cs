@@ -201,6 +201,29 @@ public sealed class OutageTests : DockerPluginTestBase
     }
 
     [Fact]
+    public async Task Container_whose_parent_was_missing_is_started_when_it_appears()
+    {
+        var pool = await CreateNetwork('a', Subnet, ("parent", "eth0"));
+        Machine.Kernel.RemoveLink("eth0");
+        await Eventually.True(() => !Models.Kernel.Current.Problems.IsEmpty, "the parent is reported as missing");
+        var address = Text(await CallOk("IpamDriver.RequestAddress", Address(pool, "")), "Address");
+        var error = await CallForError("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', address));
+        await using var engine = await StartEngine($"remote: {error}");
+        using var api = new DockerApi(engine.Socket);
+        var reconciler = CreateReconciler(api);
+
+        Assert.True(await reconciler.Poll(CancellationToken.None));
+        Assert.DoesNotContain(engine.Requests, r => r.Request == "POST /containers/c1/start");
+        Assert.Contains(NodeHealth.Evaluate(Models), c => c.Code == HealthCodes.ContainerStopped);
+
+        Machine.Kernel.AddLink("eth0", "10.0.0.1/24");
+        await Eventually.True(() => Models.Kernel.Current.Problems.IsEmpty, "the parent is back");
+        Assert.True(reconciler.IsDue);
+        Assert.True(await reconciler.Poll(CancellationToken.None));
+        Assert.Single(engine.Requests, r => r.Request == "POST /containers/c1/start");
+    }
+
+    [Fact]
     public async Task Container_whose_network_was_missing_is_started_once_it_is_bound_again()
     {
         var pool = await CallOk("IpamDriver.RequestPool", Pool(Subnet, "web"));

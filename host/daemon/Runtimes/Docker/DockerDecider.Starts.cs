@@ -4,7 +4,7 @@ using IpvlanActors.Runtime.Dhcp;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;
 
-/// <summary>A container that is stopped despite its restart policy, because it got no address.</summary>
+/// <summary>A container that is stopped despite its restart policy, because it could not join a network.</summary>
 /// <param name="CanStart">Whether the cause has ended.</param>
 /// <param name="Warning">The condition to report until it runs, or null if the cause is reported elsewhere.</param>
 internal sealed record FailedStart(string Id, string Name, bool CanStart, HealthCondition? Warning);
@@ -22,6 +22,7 @@ internal sealed partial class DockerDecider
         RefusalCodes.JournalFailed,
         RefusalCodes.NetworkUnknown,
         RefusalCodes.OutcomeUnknown,
+        RefusalCodes.ParentMissing,
         RefusalCodes.RegistryUnreachable,
     ];
 
@@ -39,17 +40,24 @@ internal sealed partial class DockerDecider
     private FailedStart? Diagnose(string id, DockerContainer container, IEnumerable<HostNetworkState> networks)
     {
         var name = container.Name.TrimStart('/');
+        var lacksParent = networks.Any(n => facts.WithoutParent.Contains(n.Network));
         if (networks.FirstOrDefault(n => IsWaiting(container, n)) is { } network)
-            return new(id, name, !facts.WithoutLeases.Contains(network.Network), DescribeMissingLease(name));
+        {
+            var canStart = !lacksParent && !facts.WithoutLeases.Contains(network.Network);
+            return new(id, name, canStart, DescribeMissingLease(name));
+        }
+
         var cause = ResumableCodes.FirstOrDefault(code => HasFailedWith(container, $"[{code}]"));
         if (cause is not null || HasMissedPlugin(container) || HasUnansweredCall(container))
         {
             var lasts =
                 facts.IsFenced
                 || facts.HasDiskFailed
+                || lacksParent
                 || (cause == RefusalCodes.RegistryUnreachable && facts.IsRegistryDown);
             var warning =
                 facts.HasDiskFailed ? DescribeFailedDisk(name)
+                : lacksParent || cause == RefusalCodes.ParentMissing ? DescribeMissingParent(name)
                 : HasUnansweredCall(container) ? DescribeOutage(name, "a network plugin did not respond")
                 : cause is null or RefusalCodes.Busy ? DescribeOutage(name, "ipvland was down or busy")
                 : null;
@@ -93,6 +101,13 @@ internal sealed partial class DockerDecider
             HealthCodes.ContainerStopped,
             $"container {name} is stopped because the journal cannot be written",
             $"ipvland starts it when the disk works. To prevent that, run 'docker update --restart=no {name}'."
+        );
+
+    private static HealthCondition DescribeMissingParent(string name) =>
+        HealthCondition.Warning(
+            HealthCodes.ContainerStopped,
+            $"container {name} is stopped because the parent link of its network is missing or unusable",
+            $"ipvland starts it when the link is up. To prevent that, run 'docker update --restart=no {name}'."
         );
 
     private static HealthCondition DescribeOutage(string name, string cause) =>

@@ -26,6 +26,9 @@ internal sealed record DockerFacts(HostView View, Catalogue Catalogue)
     /// <summary>The bound networks whose DHCP server does not respond.</summary>
     public ImmutableHashSet<NetworkId> WithoutLeases { get; init; } = [];
 
+    /// <summary>The bound networks whose parent link is missing or unusable. A NAT container needs none.</summary>
+    public ImmutableHashSet<NetworkId> WithoutParent { get; init; } = [];
+
     /// <summary>Docker's <see cref="AdoptedEndpoints"/> in bound networks.</summary>
     public ImmutableHashSet<EndpointId> Adopted { get; init; } = [];
 
@@ -49,6 +52,12 @@ internal sealed record DockerFacts(HostView View, Catalogue Catalogue)
             IsRegistryDown = models.IsRegistryDown,
             HasDiskFailed = DiskConditions.GetOwnState(models.Reported) is DiskState.Hung or DiskState.Unwritable,
             WithoutLeases = [.. facts.Bound.Select(n => n.Network).Where(n => LeaseConditions.IsFailing(n, models))],
+            WithoutParent =
+            [
+                .. facts
+                    .Bound.Where(n => !n.Spec!.HasNat && models.Kernel.Current.GetNetworkProblem(n.Network) is not null)
+                    .Select(n => n.Network),
+            ],
             Adopted =
             [
                 .. models
@@ -64,6 +73,7 @@ internal sealed record DockerFacts(HostView View, Catalogue Catalogue)
     /// <param name="hasWarnings">Whether that poll found a network without its protection.</param>
     public bool NeedsPoll(DockerFacts polled, bool hasWarnings) =>
         !WithoutLeases.SetEquals(polled.WithoutLeases)
+        || !WithoutParent.SetEquals(polled.WithoutParent)
         || (
             (IsFenced, IsRegistryDown, HasDiskFailed) != (polled.IsFenced, polled.IsRegistryDown, polled.HasDiskFailed)
             && Bound.Any()

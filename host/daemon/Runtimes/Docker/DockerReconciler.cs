@@ -234,7 +234,7 @@ internal sealed class DockerReconciler(
         try
         {
             await api.StartContainer(container.Id);
-            log.Info("started container {Container}, which was waiting for an address", container.Name);
+            log.Info("started container {Container}, which was waiting for its network", container.Name);
             return true;
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
