@@ -14,12 +14,15 @@ public readonly record struct SubnetPool(Prefix Base, int Size)
             text?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [var prefix, "size", var length]
             && Prefix.TryParseExact(prefix, out var basePrefix)
             && int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var size)
-            && size >= basePrefix.Length
-            && size <= basePrefix.First.BitWidth - 2 // Leaves room for a gateway and one container.
+            && IsValidSize(basePrefix, size)
                 ? new(basePrefix, size)
                 : null;
         return pool is not null;
     }
+
+    /// <summary>Returns whether such subnets fit into the prefix, with room for a gateway and one container.</summary>
+    public static bool IsValidSize(Prefix basePrefix, int size) =>
+        size >= basePrefix.Length && size <= basePrefix.First.BitWidth - 2;
 
     public override string ToString() => $"{Base} size {Size}";
 }
@@ -50,18 +53,32 @@ public sealed record DefaultPools(ValueList<SubnetPool> All)
     /// <param name="isTaken">An additional overlap check for each candidate.</param>
     public Prefix? FindFirstFree(IpFamily family, IReadOnlyCollection<Prefix> taken, Func<Prefix, bool>? isTaken = null)
     {
-        foreach (var pool in All.Where(p => p.Base.Family == family && !taken.Any(t => t.Contains(p.Base))))
+        foreach (var pool in All.Where(p => p.Base.Family == family))
         {
-            for (var n = 0UL; n < pool.Base.CountSubnets(pool.Size); n++)
+            for (var candidate = pool.Base.GetSubnet(pool.Size, 0); ; )
             {
-                var candidate = pool.Base.GetSubnet(pool.Size, n);
-                if (!taken.Any(candidate.Overlaps) && isTaken?.Invoke(candidate) != true)
+                var overlapping = taken.Where(candidate.Overlaps).ToList();
+                if (overlapping.Count == 0 && isTaken?.Invoke(candidate) != true)
                     return candidate;
+
+                // Skip a larger prefix in one step, because it can contain up to 2^62 small IPv6 subnets.
+                var last = overlapping.Append(candidate).Max(p => p.Last);
+                if (last >= pool.Base.Last)
+                    break;
+                candidate = Prefix.Create(last.Offset(1), pool.Size);
             }
         }
 
         return null;
     }
+
+    /// <summary>Returns the pools that can supply subnets of this prefix length, cut to it.</summary>
+    public DefaultPools WithSize(int size) =>
+        new([.. All.Where(p => SubnetPool.IsValidSize(p.Base, size)).Select(p => p with { Size = size })]);
+
+    public string FormatSizeError(IpFamily family, int? size) =>
+        $"no address pool ({string.Join(", ", All.Where(p => p.Base.Family == family).Select(p => p.Base))}) can "
+        + $"supply a /{size} subnet with room for a container. Request another size, or name a subnet.";
 
     /// <summary>Returns whether the pools could have supplied the subnet.</summary>
     public bool Contains(Prefix subnet) => All.Any(p => p.Size == subnet.Length && p.Base.Contains(subnet));

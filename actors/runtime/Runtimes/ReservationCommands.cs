@@ -8,7 +8,8 @@ namespace IpvlanActors.Runtime.Runtimes;
 
 /// <summary>Chooses a default subnet for a new network, without contacting the registry.</summary>
 /// <param name="Avoid">Subnets returned earlier that are not in use yet.</param>
-public sealed record ChooseSubnetCommand(IpFamily Family, ImmutableArray<Prefix> Avoid)
+/// <param name="Size">The prefix length, or null for that of each pool.</param>
+public sealed record ChooseSubnetCommand(IpFamily Family, ImmutableArray<Prefix> Avoid, int? Size = null)
     : AdminCommand<SubnetReply>(CommandQueue.Networks, IsMutating: false)
 {
     public override Refusal? CheckLimits() => null;
@@ -16,9 +17,12 @@ public sealed record ChooseSubnetCommand(IpFamily Family, ImmutableArray<Prefix>
     public override async Task<Result<SubnetReply>> Handle(CommandContext context)
     {
         var node = context.Node;
+        var pools = Size is { } size ? node.Pools.WithSize(size) : node.Pools;
+        if (!pools.All.Any(p => p.Base.Family == Family))
+            return new Refusal(RefusalCodes.SubnetInvalid, node.Pools.FormatSizeError(Family, Size));
 
         // No network can be created in an outage, but one that the runtime has just removed can be used again.
-        if (node.ReadModels.IsRegistryDown && FindReusable(context) is { } reusable)
+        if (node.ReadModels.IsRegistryDown && FindReusable(context, pools) is { } reusable)
             return new SubnetReply(reusable);
         var networks = node
             .ReadModels.Catalogue.Current.Networks.Values.Select(n => n.Spec)
@@ -29,17 +33,17 @@ public sealed record ChooseSubnetCommand(IpFamily Family, ImmutableArray<Prefix>
             .. context.GetLocalPrefixes(await context.Kernel.GetLinks()),
             .. Avoid,
         ];
-        return node.Pools.FindFirstFree(Family, taken) is { } subnet
+        return pools.FindFirstFree(Family, taken) is { } subnet
             ? new SubnetReply(subnet)
-            : new Refusal(RefusalCodes.PoolsExhausted, node.Pools.FormatExhaustedError(Family));
+            : new Refusal(RefusalCodes.PoolsExhausted, pools.FormatExhaustedError(Family));
     }
 
-    private Prefix? FindReusable(CommandContext context) =>
+    private Prefix? FindReusable(CommandContext context, DefaultPools pools) =>
         context
             .Bindings.GetRemoved()
             .SelectMany(n => n.Spec!.GetSubnets(Family))
             .Select(s => s.Prefix)
-            .Where(s => context.Node.Pools.Contains(s) && !Avoid.Contains(s))
+            .Where(s => pools.Contains(s) && !Avoid.Contains(s))
             .Min(s => (Prefix?)s);
 }
 

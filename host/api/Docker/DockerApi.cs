@@ -17,8 +17,8 @@ internal class DockerApi(string socket, TimeSpan? timeout = null) : IDisposable
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>The newest supported Engine API version, that of Docker 27.</summary>
-    private static readonly Version MaxApiVersion = new(1, 47);
+    /// <summary>The newest supported Engine API version, that of Docker 28. Older ones ignore EnableIPv4.</summary>
+    private static readonly Version MaxApiVersion = new(1, 48);
 
     private readonly HttpClient _http = new(
         new SocketsHttpHandler

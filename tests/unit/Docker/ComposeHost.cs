@@ -44,9 +44,17 @@ internal sealed class ComposeHost : IAsyncDisposable
                 )
             )
         );
+        engine.On("GET /_ping", context =>
+        {
+            context.Response.Headers["Api-Version"] = ApiVersion;
+            return Task.CompletedTask;
+        });
         engine.Fallback = (http, _) => http.Response.WriteAsync(http.Request.Path == "/containers/json" ? "[]" : "{}");
         Reconnect();
     }
+
+    /// <summary>The version that dockerd reports, or null for none.</summary>
+    public string? ApiVersion { get; set; }
 
     public static async Task<ComposeHost> Start(ClusterHost host) => new(host, await FakeNode.Start());
 

@@ -38,6 +38,30 @@ public sealed class ComposeLifeCycleTests : MergeScenario
     }
 
     [Fact]
+    public async Task Docker_29_can_request_a_subnet_size_and_set_its_own_options()
+    {
+        await StartCluster(H1);
+        await using var docker = await ComposeHost.Start(H1);
+        const string Options = "com.docker.network.advertise_addr_nmsgs=1 com.docker.network.enable_ipv6=false";
+        var sized = Shop with { Subnet = "0.0.0.0/26", Options = Options };
+
+        docker.ApiVersion = "1.51";
+        await AssertRefused(sized, "needs Docker 29");
+        docker.ApiVersion = "1.52";
+        await AssertRefused(sized with { Subnet = "0.0.0.0/8" }, "can supply a /8 subnet");
+        await AssertRefused(sized with { Subnet = "0.0.0.0/31" }, "can supply a /31 subnet");
+        var shop = await docker.Up(sized);
+
+        Assert.Equal("10.64.0.0/26", $"{Assert.Single(H1.View.Networks[shop].Spec!.Subnets).Prefix}");
+
+        async Task AssertRefused(ComposeNetwork network, string text)
+        {
+            var error = await Assert.ThrowsAsync<InvalidOperationException>(() => docker.Create(network));
+            Assert.Contains(text, error.Message, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
     public async Task Named_network_without_a_subnet_is_shared_until_its_last_user_is_down()
     {
         await StartCluster(H1, H2);

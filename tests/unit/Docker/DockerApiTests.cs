@@ -25,7 +25,7 @@ public sealed class DockerApiTests : IAsyncLifetime
 
     [Theory]
     [InlineData("1.41", "/v1.41")]
-    [InlineData("1.52", "/v1.47")]
+    [InlineData("1.52", "/v1.48")]
     [InlineData(null, "")]
     public async Task Client_negotiates_a_common_API_version(string? serverVersion, string path)
     {
@@ -38,10 +38,10 @@ public sealed class DockerApiTests : IAsyncLifetime
     public async Task Client_omits_the_API_version_when_dockerd_rejects_it_as_too_old()
     {
         SetApiVersion("1.90");
-        _dockerd.On("GET /v1.47/_ping", context =>
+        _dockerd.On("GET /v1.48/_ping", context =>
         {
             context.Response.StatusCode = StatusCodes.Status400BadRequest;
-            return context.Response.WriteAsync("""{"message":"client version 1.47 is too old"}""");
+            return context.Response.WriteAsync("""{"message":"client version 1.48 is too old"}""");
         });
         _dockerd.On("GET /networks", """[{"Id":"a","Name":"web","Driver":"ipvland","Labels":null}]""");
         Assert.Equal("web", Assert.Single(await _api.ListNetworks()).Name);
@@ -55,8 +55,8 @@ public sealed class DockerApiTests : IAsyncLifetime
     [InlineData("""["bridge","ipvlan","other:latest"]""", "ipvland")]
     public async Task Managed_plugin_uses_the_driver_name_reported_by_dockerd(string drivers, string name)
     {
-        SetApiVersion("1.47");
-        _dockerd.On("GET /v1.47/info", $$"""{"Plugins":{"Network":{{drivers}} } }""");
+        SetApiVersion("1.48");
+        _dockerd.On("GET /v1.48/info", $$"""{"Plugins":{"Network":{{drivers}} } }""");
         Assert.Equal(name, await _api.GetDriverName("ipvland"));
     }
 

@@ -23,6 +23,17 @@ public class DefaultPoolsTests
     ];
 
     [Fact]
+    public void Search_for_a_small_subnet_skips_a_large_network_in_one_step()
+    {
+        var pools = new DefaultPools([new(P("fd00::/48"), 64)]).WithSize(126);
+        Assert.Equal(
+            P("fd00:0:0:1::4/126"),
+            pools.FindFirstFree(IpFamily.V6, [P("fd00::/64"), P("fd00:0:0:1::1/128")])
+        );
+        Assert.Null(pools.FindFirstFree(IpFamily.V6, [P("fd00::/49"), P("fd00:0:0:8000::/49")]));
+    }
+
+    [Fact]
     public void Default_pools_avoid_ranges_used_by_other_software()
     {
         var taken = new List<Prefix>();

@@ -9,8 +9,8 @@ namespace IpvlanActors.Daemon.Runtimes.Docker;
 /// reveals a name only after the creation. The first container waits for the binding.
 /// </summary>
 /// <remarks>
-/// Plugin calls use this class, so it only lists networks, which takes none of the locks that dockerd holds during a
-/// call. dockerd's record contains the whole definition, so a restart of ipvland loses nothing.
+/// Plugin calls use this class, so it only lists networks and pings, which takes none of the locks that dockerd holds
+/// during a call. dockerd's record contains the whole definition, so a restart of ipvland loses nothing.
 /// </remarks>
 /// <param name="driver">The plugin's name.</param>
 internal sealed class DeferredNetworks(
@@ -44,6 +44,19 @@ internal sealed class DeferredNetworks(
         lock (_lock)
             unlisted = [.. _pending.Values.SelectMany(pools => pools)];
         return (await List())?.SelectMany(n => n.Subnets).Concat(unlisted).ToList();
+    }
+
+    /// <summary>Returns dockerd's newest Engine API version, or null if it does not respond.</summary>
+    public async Task<Version?> GetVersion()
+    {
+        try
+        {
+            return await api.GetVersion();
+        }
+        catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
+        {
+            return null;
+        }
     }
 
     public bool IsPending(Prefix pool)
@@ -170,7 +183,9 @@ internal sealed class DeferredNetworks(
 
     private static BindDefaultSubnetCommand CreateCommand(DockerNetwork docker)
     {
-        var options = (docker.Options ?? []).ToImmutableSortedDictionary(StringComparer.Ordinal);
+        var options = (docker.Options ?? [])
+            .Where(o => !DockerdOptions.Contains(o.Key))
+            .ToImmutableSortedDictionary(StringComparer.Ordinal);
         var project = docker.GetLabel("com.docker.compose.project");
         return CreateCommand(docker.Id!, new([.. docker.Subnets], options, docker.Internal)) with
         {

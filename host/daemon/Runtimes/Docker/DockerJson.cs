@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Runtime.Runtimes;
 
@@ -69,13 +70,14 @@ internal sealed partial class DockerJson : JsonSerializerContext
     private const string Exposed = "com.docker.network.endpoint.exposedports";
     private const string Internal = "com.docker.network.internal";
 
-    /// <summary>Returns the options passed with <c>-o key=value</c>.</summary>
+    /// <summary>Returns the options passed with <c>-o key=value</c>, except for dockerd's own.</summary>
     public static ImmutableSortedDictionary<string, string> DriverOptions(
         IReadOnlyDictionary<string, JsonElement>? options
     ) =>
         options?.GetValueOrDefault(Generic) is { ValueKind: JsonValueKind.Object } generic
             ? generic
                 .EnumerateObject()
+                .Where(o => !DockerdOptions.Contains(o.Name))
                 .ToImmutableSortedDictionary(o => o.Name, o => o.Value.ToString(), StringComparer.Ordinal)
             : ImmutableSortedDictionary<string, string>.Empty;
 

@@ -11,6 +11,9 @@ internal sealed class DockerVersion(string? file, Latest<Version?>? published = 
     /// <summary>The Engine API version of Docker 28.</summary>
     public static readonly Version Docker28 = new(1, 48);
 
+    /// <summary>The Engine API version of Docker 29.</summary>
+    public static readonly Version Docker29 = new(1, 52);
+
     private readonly Latest<Version?> _api = Load(file, published ?? new(null));
 
     /// <summary>

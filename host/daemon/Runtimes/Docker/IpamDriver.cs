@@ -57,13 +57,17 @@ internal sealed class IpamDriver(
     {
         var name = call.Options?.GetValueOrDefault(NetworkKey, "") ?? "";
         Prefix? range = string.IsNullOrEmpty(call.SubPool) ? null : ParsePrefix(call.SubPool);
-        PoolId id =
-            !string.IsNullOrEmpty(call.Pool) ? new(ParsePrefix(call.Pool), range, name)
-            : name.Length > 0 ? new(SelectExistingSubnet(name, GetFamily(call)), range, name)
-            : await ChoosePool(GetFamily(call), range);
+        Prefix? requested = string.IsNullOrEmpty(call.Pool) ? null : ParsePrefix(call.Pool);
+        PoolId id = requested switch
+        {
+            { First.IsUnspecified: true } sized when name.Length == 0 => await ChoosePoolOfSize(sized, range),
+            { } given => new(given, range, name),
+            null when name.Length > 0 => new(SelectExistingSubnet(name, GetFamily(call)), range, name),
+            null => await ChoosePool(GetFamily(call), range),
+        };
         var subnet = id.Subnet;
         pools.DeferRefusal(subnet, name.Length > 0 ? CheckSubnet(name, subnet) : null);
-        if (name.Length == 0 || string.IsNullOrEmpty(call.Pool))
+        if (name.Length == 0 || requested is null)
             pools.Add(id);
         if (FindNetwork(id) is { } network)
             ExpectReplay(network);
@@ -75,8 +79,21 @@ internal sealed class IpamDriver(
         };
     }
 
+    /// <summary>
+    /// Chooses a pool for a request such as <c>0.0.0.0/24</c>. Before Docker 29, dockerd would repeat that request at
+    /// each start, instead of naming the chosen pool.
+    /// </summary>
+    private async Task<PoolId> ChoosePoolOfSize(Prefix sized, Prefix? range) =>
+        deferred is not null && await deferred.GetVersion() >= DockerVersion.Docker29
+            ? await ChoosePool(sized.Family, range, sized.IsDefault ? null : sized.Length)
+            : throw Refuse(
+                RefusalCodes.SubnetInvalid,
+                $"--subnet {sized} requests only a size, which needs Docker 29 or later at ipvland.docker.api. Name a "
+                    + "subnet, or omit --subnet."
+            );
+
     /// <summary>Chooses one pool at a time, because Compose creates its networks concurrently.</summary>
-    private async Task<PoolId> ChoosePool(IpFamily family, Prefix? range)
+    private async Task<PoolId> ChoosePool(IpFamily family, Prefix? range, int? size = null)
     {
         var choice = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         try
@@ -86,7 +103,7 @@ internal sealed class IpamDriver(
             // A pool moves from the first list to the second, so this order misses none.
             var offered = pools.Subnets;
             var used = deferred is null ? null : await deferred.ListPools();
-            var chosen = await commands.SendOrThrow(new ChooseSubnetCommand(family, [.. offered, .. used ?? []]));
+            var chosen = await commands.SendOrThrow(new ChooseSubnetCommand(family, [.. offered, .. used ?? []], size));
             var id = new PoolId(chosen.Subnet, range, "") { IsDefault = used is not null && range is null };
             pools.Add(id);
             return id;
