@@ -54,9 +54,6 @@ internal static class CniCode
     /// <summary>The node is unreachable or temporarily unavailable. Retry later.</summary>
     public const int TryAgain = 11;
 
-    /// <summary>No container can be added.</summary>
-    public const int Unavailable = 50;
-
     /// <summary>No container can be added, and existing containers may have limited connectivity.</summary>
     public const int LimitedConnectivity = 51;
 

@@ -13,6 +13,9 @@ namespace IpvlanActors.Cni;
 /// </summary>
 internal sealed class Plugin
 {
+    /// <summary>The kubelet reports its node as NotReady if the runtime's status takes 30 s.</summary>
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(10);
+
     private readonly CniEnvironment _environment;
     private readonly Configuration _configuration;
     private readonly CniInvocation _call;
@@ -23,7 +26,8 @@ internal sealed class Plugin
     {
         (_environment, _configuration, _call) = (environment, configuration, call);
         _socket = configuration.ResolveSocketPath(environment.Variable("IPVLAND_SOCKET"));
-        _node = new(new NodeSocket(_socket, environment.RequestTimeout, Caller));
+        var timeout = call.Command == "STATUS" ? StatusTimeout : environment.RequestTimeout;
+        _node = new(new NodeSocket(_socket, timeout, Caller));
     }
 
     /// <summary>
@@ -284,6 +288,10 @@ internal sealed class Plugin
         PreviousResult.Compare(previous, endpoint, _call);
     }
 
+    /// <summary>
+    /// Fails only if running containers are affected too. containerd reports any failure as NetworkReady=false, which
+    /// makes the node NotReady, and Kubernetes then evicts its pods.
+    /// </summary>
     private void Status()
     {
         try
@@ -294,9 +302,13 @@ internal sealed class Plugin
                 new CheckRequest(Network) { Wish = expected.ToWantedNetwork(null), Addresses = expected.Ipam.Sets }
             );
         }
-        catch (CniException error)
+        catch (CniException e) when (e.Reason is "parent-missing" or "parent-down" or "network-degraded")
         {
-            throw CniErrorMapper.ToStatus(error);
+            throw new CniException(CniCode.LimitedConnectivity, e.Message, e.Details);
+        }
+        catch (CniException e)
+        {
+            Warn($"no container can be added: {e.Message}");
         }
 
         Ipam?.Run("STATUS", ignoreErrors: false);

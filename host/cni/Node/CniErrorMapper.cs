@@ -31,14 +31,4 @@ internal static class CniErrorMapper
             (400, _) => CniCode.InvalidConfiguration,
             _ => CniCode.Other,
         };
-
-    /// <summary>Maps an error for STATUS, depending on whether it also affects existing containers.</summary>
-    public static CniException ToStatus(CniException error) =>
-        new(
-            error.Details is "parent-missing" or "parent-down" or "network-degraded"
-                ? CniCode.LimitedConnectivity
-                : CniCode.Unavailable,
-            error.Message,
-            error.Details
-        );
 }

@@ -109,6 +109,14 @@ internal sealed class CniNode : IAsyncDisposable
         return Run("CHECK", checkConfig, container, "", ifName);
     }
 
+    /// <summary>Runs STATUS, checks that it succeeds, and returns its warnings.</summary>
+    public async Task<string> GetStatusWarnings(JsonObject conf)
+    {
+        using var warnings = new MemoryStream();
+        Xunit.Assert.Equal(new(0, ""), await Run("STATUS", conf, warnings: warnings));
+        return Encoding.UTF8.GetString(warnings.ToArray());
+    }
+
     public Task<CniRunResult> Run(
         string command,
         JsonObject conf,

@@ -15,12 +15,30 @@ public sealed class NodeDownTests : IAsyncLifetime
 
     public Task DisposeAsync() => _cni.DisposeAsync().AsTask();
 
+    /// <summary>After a failure, containerd would report the node as NotReady, which evicts its pods.</summary>
+    [Fact]
+    public async Task STATUS_succeeds_with_a_warning_when_the_node_is_down()
+    {
+        await _cni.KillNode();
+        Assert.Contains("unreachable at", await _cni.GetStatusWarnings(_cni.Conf()), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("run", "full")]
+    public async Task STATUS_succeeds_before_the_kubelet_times_out_when_the_node_hangs()
+    {
+        await _cni.KillNode();
+        using var hung = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        hung.Bind(new UnixDomainSocketEndPoint(_cni.Socket));
+        hung.Listen();
+        Assert.Contains("timed out after 10 s", await _cni.GetStatusWarnings(_cni.Conf()), StringComparison.Ordinal);
+    }
+
     [Theory]
-    [InlineData("ADD", 11)]
-    [InlineData("CHECK", 11)]
-    [InlineData("GC", 11)]
-    [InlineData("STATUS", 50)]
-    public async Task Plugin_returns_a_retryable_error_when_the_node_is_down(string command, int code)
+    [InlineData("ADD")]
+    [InlineData("CHECK")]
+    [InlineData("GC")]
+    public async Task Plugin_returns_a_retryable_error_when_the_node_is_down(string command)
     {
         _cni.Host.Container("c1");
         await _cni.KillNode();
@@ -32,7 +50,7 @@ public sealed class NodeDownTests : IAsyncLifetime
             ]
         );
         var error = (await _cni.Run(command, conf, command is "ADD" or "CHECK" ? "c1" : "")).Error();
-        Assert.Equal(code, error.Code);
+        Assert.Equal(11, error.Code);
         Assert.Contains($"unreachable at {_cni.Socket} (no such file)", error.Text, StringComparison.Ordinal);
         Assert.Contains("Start it", error.Text, StringComparison.Ordinal);
         Assert.False(Directory.Exists(_cni.PendingRemovalsDirectory));

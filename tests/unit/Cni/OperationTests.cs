@@ -95,15 +95,15 @@ public sealed class OperationTests : IAsyncLifetime
     [Fact]
     public async Task STATUS_succeeds_before_and_after_the_network_is_created()
     {
-        Assert.Equal(Success, await _cni.Run("STATUS", _cni.Conf()));
+        Assert.Empty(await _cni.GetStatusWarnings(_cni.Conf()));
         Assert.Empty(_cni.Node.View.Networks);
         _cni.Host.Container("c1");
         await _cni.AddOrThrow(_cni.Conf(), "c1");
-        Assert.Equal(Success, await _cni.Run("STATUS", _cni.Conf()));
+        Assert.Empty(await _cni.GetStatusWarnings(_cni.Conf()));
     }
 
     [Fact]
-    public async Task STATUS_fails_when_one_of_two_IPv4_range_sets_has_no_free_address()
+    public async Task STATUS_warns_when_one_of_two_IPv4_range_sets_has_no_free_address()
     {
         var conf = _cni.Conf(
             keys: (
@@ -112,15 +112,14 @@ public sealed class OperationTests : IAsyncLifetime
             )
         );
         _cni.Host.Container("c1");
-        Assert.Equal(Success, await _cni.Run("STATUS", conf));
+        Assert.Empty(await _cni.GetStatusWarnings(conf));
         await _cni.AddOrThrow(conf, "c1"); // 10.2.0.1 is the gateway, so this takes the only address, 10.2.0.2
-        var (code, text) = (await _cni.Run("STATUS", conf)).Error();
-        Assert.Equal(50, code);
+        var text = await _cni.GetStatusWarnings(conf);
         Assert.Contains("no free address in 10.2.0.0/30", text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task STATUS_fails_only_when_every_subnet_of_a_range_set_is_exhausted()
+    public async Task STATUS_warns_only_when_every_subnet_of_a_range_set_is_exhausted()
     {
         var conf = _cni.Conf(
             keys: (
@@ -130,19 +129,15 @@ public sealed class OperationTests : IAsyncLifetime
                 )
             )
         );
-        Assert.Equal(Success, await _cni.Run("STATUS", conf));
+        Assert.Empty(await _cni.GetStatusWarnings(conf));
         foreach (var (container, address) in new[] { ("c1", "10.2.0.2/30"), ("c2", "10.2.0.6/30") })
         {
             _cni.Host.Container(container);
-            Assert.Equal(Success, await _cni.Run("STATUS", conf));
+            Assert.Empty(await _cni.GetStatusWarnings(conf));
             Assert.Equal(address, (string)(await _cni.AddOrThrow(conf, container))["ips"]![1]!["address"]!);
         }
 
-        Assert.Contains(
-            "no free address in 10.2.0.0/29",
-            (await _cni.Run("STATUS", conf)).Error().Text,
-            StringComparison.Ordinal
-        );
+        Assert.Contains("no free address in 10.2.0.0/29", await _cni.GetStatusWarnings(conf), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -160,18 +155,17 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task STATUS_fails_until_the_kernel_supports_ipvlan()
+    public async Task STATUS_warns_until_the_kernel_supports_ipvlan()
     {
         _cni.Host.Kernel.Features = KernelFeatures.Complete with
         {
             IpvlanProblem = "This kernel has no ipvlan links: try `modprobe ipvlan`.",
         };
-        var (code, text) = (await _cni.Run("STATUS", _cni.Conf())).Error();
-        Assert.Equal(50, code);
+        var text = await _cni.GetStatusWarnings(_cni.Conf());
         Assert.Contains("modprobe ipvlan", text, StringComparison.Ordinal);
 
         _cni.Host.Kernel.Features = KernelFeatures.Complete;
-        Assert.Equal(Success, await _cni.Run("STATUS", _cni.Conf()));
+        Assert.Empty(await _cni.GetStatusWarnings(_cni.Conf()));
     }
 
     [Fact]
@@ -181,14 +175,13 @@ public sealed class OperationTests : IAsyncLifetime
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
         await _cni.AddOrThrow(conf, "c1");
-        var (code, text) = (await _cni.Run("STATUS", conf)).Error();
-        Assert.Equal(50, code);
+        var text = await _cni.GetStatusWarnings(conf);
         Assert.Contains("no free IPv4 address", text, StringComparison.Ordinal);
         var error = (await _cni.Add(conf, "c2")).Error();
         Assert.Equal(100, error.Code);
         Assert.Contains("no available IPv4 addresses", error.Text, StringComparison.Ordinal);
         await _cni.Delete(conf, "c1");
-        Assert.Equal(Success, await _cni.Run("STATUS", conf));
+        Assert.Empty(await _cni.GetStatusWarnings(conf));
     }
 
     [Fact]
@@ -201,9 +194,9 @@ public sealed class OperationTests : IAsyncLifetime
             (await _cni.Add(conf, "c1")).Error().Text,
             StringComparison.Ordinal
         );
-        Assert.NotEqual(0, (await _cni.Run("STATUS", conf)).Exit);
+        Assert.NotEmpty(await _cni.GetStatusWarnings(conf));
         await _cni.Node.Create("db_net", "10.7.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l3"), ("mtu", "1400"));
-        Assert.Equal(Success, await _cni.Run("STATUS", conf));
+        Assert.Empty(await _cni.GetStatusWarnings(conf));
         Assert.Equal("10.7.0.2/24", (string)(await _cni.AddOrThrow(conf, "c1"))["ips"]![0]!["address"]!);
         Assert.Equal("cni-pods.eth0.c1", Assert.Single(_cni.Node.View.Endpoints).Value.Name);
         Assert.Equal(Success, await _cni.Delete(conf, "c1"));

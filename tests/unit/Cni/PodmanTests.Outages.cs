@@ -21,10 +21,10 @@ public sealed partial class PodmanTests
         await boot.Fence(_cni.Node);
         _cni.Host.Container("c2");
 
-        var status = await _cni.Run("STATUS", _cni.Conf("1.1.0", ("mode", "l3")));
+        var status = await _cni.GetStatusWarnings(_cni.Conf("1.1.0", ("mode", "l3")));
         var setup = await boot.AssertHeld(Run(Container(network), "setup", "/run/netns/c2"));
 
-        Assert.Contains("this host has rebooted", status.Error().Text, StringComparison.Ordinal);
+        Assert.Contains("this host has rebooted", status, StringComparison.Ordinal);
         Assert.NotNull(setup.Result()["interfaces"]!["eth0"]);
     }
 
