@@ -218,24 +218,46 @@ internal static class LinkChecks
         {
             foreach (var (index, address) in kernel.Addresses)
             {
-                // An L2 network is expected to share its parent's subnet.
-                var isOwn = index == parent.Index && !network.Spec!.IsRouted;
                 if (
-                    !isOwn
-                    && kernel.Link(index) is { IsLoopback: false } link
-                    && !Ownership.IsSlaveAlias(link.Alias, out _, out _)
-                    && network.Spec!.Subnets.FirstOrDefault(s => s.Prefix.Overlaps(address.Prefix)) is { } subnet
+                    kernel.Link(index) is not { IsLoopback: false } link
+                    || Ownership.IsSlaveAlias(link.Alias, out _, out _)
+                    || network.Spec!.Subnets.FirstOrDefault(s => s.Prefix.Overlaps(address.Prefix)) is not { } subnet
                 )
+                {
+                    continue;
+                }
+
+                var text =
+                    $"subnet {subnet.Prefix} of network {network.Spec.Name} overlaps {address.Prefix} on {link.Name}";
+                if (network.Spec.IsRouted || (network.Spec.IsIsolated && !IsOnParent(link)))
                 {
                     yield return CheckResult.Error(
                         "overlap",
-                        $"subnet {subnet.Prefix} of network {network.Spec.Name} overlaps {address.Prefix} on "
-                            + $"{link.Name}, so one of them is unreachable",
+                        $"{text}, so one of them is unreachable",
                         "Change the network's subnet or the link's address."
+                    );
+                }
+                else if (!IsOnParent(link) && !MayBeOnSameLan(address.Prefix, subnet.Prefix))
+                {
+                    // The containers of an L2 network do not use the host's routes, so they keep working.
+                    yield return CheckResult.Warning(
+                        "overlap",
+                        $"{text}, so this host may send packets for that subnet to the wrong link",
+                        $"Unless {link.Name} is on the same LAN as {parent.Name}, change its address."
                     );
                 }
             }
         }
+
+        // A macvlan or ipvlan link on the parent is the usual way for a host to reach its containers.
+        bool IsOnParent(ObservedLink link) =>
+            link.Index == parent.Index || ((link.IsMacvlan || link.IsIpvlan) && link.ParentIndex == parent.Index);
+
+        // A second port has the prefix of the network or of the parent. A single address adds no route.
+        bool MayBeOnSameLan(Prefix prefix, Prefix subnet) =>
+            prefix.IsSingle
+            || prefix == subnet
+            || kernel.Addresses.Any(a => a.LinkIndex == parent.Index && a.Address.Prefix == prefix);
     }
 
     private static string FormatNames(IReadOnlyList<HostNetworkState> networks) =>

@@ -196,6 +196,33 @@ public sealed class DoctorLinkTests : DoctorTestBase
         AssertNamedFinding(CheckLinks(), "overlap", "error", "10.1.0.0/16", "10.1.9.0/24", "eth1");
     }
 
+    [Theory]
+    [InlineData("macvlan", "10.1.0.223/32", null)]
+    [InlineData("macvlan", "10.1.0.223/27", null)]
+    [InlineData("", "10.1.0.11/16", null)]
+    [InlineData("", "10.1.0.11/32", null)]
+    [InlineData("", "10.0.0.11/8", null)]
+    [InlineData("bridge", "10.1.9.1/24", "warning")]
+    public void Shim_or_second_port_on_the_LAN_of_an_L2_network_is_no_error(string kind, string address, string? level)
+    {
+        var scene = new RouteScene("parent=eth0 link=macvlan");
+        scene.Kernel.AddAddress("eth0", "10.0.0.2/8");
+        var index = scene.Kernel.AddLink("other", address);
+        var kernel = scene.Kernel.Observe([]);
+        var parent = kind == "macvlan" ? kernel.Link(Link("eth0"))!.Index : 0;
+        kernel = kernel with
+        {
+            Links = [.. kernel.Links.Select(l => l.Index == index ? l with { Kind = kind, ParentIndex = parent } : l)],
+        };
+
+        var findings = LinkChecks.Check(scene.View, kernel, Machine).Where(f => f.Check == "overlap");
+
+        if (level is null)
+            Assert.Empty(findings);
+        else
+            AssertNamedFinding(findings, "overlap", level, "10.1.9.0/24 on other", "same LAN as eth0");
+    }
+
     [Fact]
     public void Address_of_the_host_on_its_own_ipvlan_link_is_not_reported_as_a_subnet_overlap()
     {
