@@ -18,6 +18,7 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
     public const string NameOption = "network";
 
     private const string InterfaceNameOption = "com.docker.network.endpoint.ifname";
+    private const string SysctlsOption = "com.docker.network.endpoint.sysctls";
 
     /// <summary>From this version, Docker's driver no longer assumes a gateway in L2 mode.</summary>
     private const int VersionWithoutDefaultGateway = 29;
@@ -160,11 +161,14 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
     /// <summary>Checks that the network can be re-created and that every container can be reconnected.</summary>
     public List<MigratedContainer> ReadContainers(string dockerVersion)
     {
-        if (network.Scope == "swarm" || network.ConfigFrom?.Network is { Length: > 0 })
+        if (network.Scope == "swarm")
+            Problems.Add($"network {network.Name} belongs to a swarm. Re-create it on each host with '-d ipvland'.");
+        // dockerd reports the settings that it copied from the configuration network as the network's own.
+        if (network.ConfigFrom?.Network is { Length: > 0 } configuration)
         {
-            Problems.Add(
-                $"network {network.Name} belongs to a swarm or was created with --config-from. Re-create it and its "
-                    + "configuration network instead."
+            Notes.Add(
+                $"network {network.Name} keeps the settings of configuration network {configuration}, but no longer "
+                    + "refers to it, even after a rollback"
             );
         }
 
@@ -221,6 +225,14 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
             );
         }
 
+        if (container.State.Running && !network.EnableIPv6 && FindIpv6Sysctl(container, endpoint) is { } sysctl)
+        {
+            Problems.Add(
+                $"container {name} would lose its IPv6 link-local and SLAAC addresses, because Docker applies "
+                    + $"--sysctl {sysctl}=0 only when it starts. Run 'docker stop {name}', and start it afterwards."
+            );
+        }
+
         if (endpoint.DriverOpts?.ContainsKey(InterfaceNameOption) == true)
             Notes.Add($"container {name} sets {InterfaceNameOption}, which only Docker's own drivers support");
         var settings = endpoint.ToSettings();
@@ -243,6 +255,20 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
 
         return new(container.Id, name, container.State.Running, settings);
     }
+
+    /// <summary>
+    /// Returns the sysctl with which a container enables IPv6, or null if it has none or its endpoint repeats it. In an
+    /// IPv4 network, dockerd disables IPv6 on each interface that it connects.
+    /// </summary>
+    private static string? FindIpv6Sysctl(DockerContainer container, DockerEndpoint endpoint) =>
+        endpoint.DriverOpts?.GetValueOrDefault(SysctlsOption)?.Contains(".disable_ipv6=0", StringComparison.Ordinal)
+        == true
+            ? null
+            : (container.HostConfig.Sysctls ?? [])
+                .FirstOrDefault(s =>
+                    s.Value == "0" && s.Key.Split('.', '/') is [.., not ("lo" or "default"), "disable_ipv6"]
+                )
+                .Key;
 
     /// <summary>Returns a container's MAC address, or the one that Docker's driver would give it.</summary>
     private string? FindMac(DockerEndpoint endpoint, string dockerVersion) =>

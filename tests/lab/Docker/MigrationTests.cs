@@ -95,6 +95,39 @@ public sealed class MigrationTests(DockerHostFixture fixture) : DockerHostTestBa
         await Docker.Clear("ipvlan");
     }
 
+    /// <summary>Portainer creates macvlan networks in these two steps.</summary>
+    [DockerFact]
+    public async Task Macvlan_network_from_a_configuration_network_keeps_its_addresses_including_link_local_ones()
+    {
+        const string EnableIpv6 = "--sysctl=net.ipv6.conf.all.disable_ipv6=0";
+        await Docker.RunChecked($"network create --config-only {Lan} --ip-range=192.168.20.64/27 template");
+        await Docker.RunChecked("network create -d macvlan --config-from=template --attachable lan");
+        await Docker.RunChecked($"run -d --net=lan --name=web {Shell}");
+        await Docker.RunChecked($"run -d --net=lan --name=hub --ip=192.168.20.200 {EnableIpv6} {Shell}");
+        var before = await DescribeLinks();
+        Assert.Single(before, address => address.StartsWith("fe80:", StringComparison.Ordinal));
+
+        var refused = await Host.Ctl.Run($"docker migrate lan --docker-socket {Docker.Socket}");
+        Assert.Contains("docker stop hub", refused.Err, StringComparison.Ordinal);
+        await Docker.RunChecked("stop hub");
+        await Migrate();
+        await Docker.RunChecked("start hub");
+
+        Assert.Equal(before, await DescribeLinks());
+        Assert.Equal("192.168.20.64/27", Assert.Single((await Host.Ctl.Network("lan")).Subnets).IpRange);
+        Assert.True(await Docker.CanPing("hub", RouterAddress));
+        await Docker.RunChecked("network rm template");
+
+        async Task<List<string>> DescribeLinks() =>
+            [
+                .. from state in (NetnsSnapshot[])[await Docker.Snapshot("web"), await Docker.Snapshot("hub")]
+                from link in state.Links
+                where link.Kind == "macvlan"
+                from address in link.Addresses
+                select address.Text,
+            ];
+    }
+
     private Task<string> Migrate(string options = "") =>
         Host.Ctl.RunChecked($"docker migrate lan --docker-socket {Docker.Socket} {options}");
 

@@ -278,6 +278,47 @@ public sealed class DockerMigrateTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Network_from_a_configuration_network_is_migrated_with_its_settings()
+    {
+        _docker.Lan["ConfigFrom"] = new JsonObject { ["Network"] = "template" };
+
+        Assert.Contains("configuration network template", (await Migrate()).Error, StringComparison.Ordinal);
+
+        AssertUses("ipvland");
+        Assert.Null(_docker.Lan["ConfigFrom"]);
+    }
+
+    [Theory]
+    [InlineData("running", "all", "0", "", 1)]
+    [InlineData("running", "eth0", "0", "", 1)]
+    [InlineData("running", "eth0", "0", "net.ipv6.conf.IFNAME.disable_ipv6=0", 0)]
+    [InlineData("running", "all", "1", "", 0)]
+    [InlineData("running", "lo", "0", "", 0)]
+    [InlineData("exited", "all", "0", "", 0)]
+    public async Task Running_container_that_would_lose_IPv6_is_refused(
+        string state,
+        string link,
+        string value,
+        string endpointSysctls,
+        int code
+    )
+    {
+        _docker.Add(
+            "hub",
+            state,
+            $$$"""{"DriverOpts":{"com.docker.network.endpoint.sysctls":"{{{endpointSysctls}}}"}}"""
+        );
+        _docker.Containers[^1]["HostConfig"]!["Sysctls"] = new JsonObject
+        {
+            [$"net.ipv6.conf.{link}.disable_ipv6"] = value,
+        };
+
+        var result = await Migrate("--dry-run");
+
+        Assert.Equal((code, code == 1), (result.Code, result.Error.Contains("stop hub", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task Options_that_Docker_ignores_are_reported()
     {
         _docker.Lan["Options"] = new JsonObject
