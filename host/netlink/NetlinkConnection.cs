@@ -116,14 +116,19 @@ internal sealed class NetlinkConnection : IDisposable
     {
         var ignoresRouters = slave.Sandbox.IsHost && slave.HasIpv6; // the parent link already handles RAs
         var announces = slave.Type.HasNeighbours && slave.HasIpv6;
-        if (hasIpv6 == slave.HasIpv6 && !ignoresRouters && !announces)
+        if (hasIpv6 == slave.HasIpv6 && !ignoresRouters && !announces && !slave.KeepsIpv6)
             return;
         _thread.Run(netns, () =>
         {
             // A repair keeps the secret, so that it does not renumber the container.
             if (slave.Slaac is { } slaac && !_sysctls.HasOwnSecret(link))
                 _sysctls.EnableSlaac(link, slaac);
-            if (hasIpv6 != slave.HasIpv6)
+            if (slave.IgnoresPrefixes)
+                _sysctls.DisableAutoconf(link);
+            // A link that is not the container's way out in IPv4 must not become it in IPv6.
+            if (slave.KeepsIpv6)
+                _sysctls.SetDefaultRouter(link, isAccepted: slave.Routes.Any(r => r.IsDefault));
+            else if (hasIpv6 != slave.HasIpv6)
                 _sysctls.SetIpv6(link, slave.HasIpv6);
             if (ignoresRouters)
                 _sysctls.DisableAcceptRa(link);

@@ -46,7 +46,13 @@ public sealed record Slave(
     /// <summary>The autoconfiguration settings, or null if the network does not use SLAAC.</summary>
     public SlaacSettings? Slaac { get; init; }
 
-    /// <summary>IPv6 is off on a link that gets no IPv6 address, as in Docker's sandboxes.</summary>
+    /// <summary>Whether IPv6 stays as the container sets it, although ipvland assigns no IPv6 address.</summary>
+    public bool KeepsIpv6 { get; init; }
+
+    /// <summary>Whether the link forms no addresses from router advertisements.</summary>
+    public bool IgnoresPrefixes { get; init; }
+
+    /// <summary>Whether the link needs IPv6. Otherwise it is disabled, unless <see cref="KeepsIpv6"/> is set.</summary>
     public bool HasIpv6 => Slaac is not null || Addresses.Any(a => a.Address.IsV6);
 }
 

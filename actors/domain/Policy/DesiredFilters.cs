@@ -27,12 +27,14 @@ public sealed class DesiredFilters(PolicyCompiler compiler)
         var leased = endpoint.With(network.GetLease(endpoint.Endpoint));
         var entry = DirectoryEntry.From(view.Host.Id ?? default, leased, sandbox.BootId).WithServices(leased, spec);
         var isBehindHost = PassesHost(spec);
+        var checksSources = IsGuarded(network, view, FilterVerdict.Deny);
         var filter = compiler.Compile(
             entry,
             isBehindHost ? FilterPlace.ContainerBehindHost : FilterPlace.Container
         ) with
         {
-            AuditsSources = !IsGuarded(network, view, FilterVerdict.Deny),
+            AuditsSources = !checksSources,
+            IgnoresRouters = checksSources && LanIpv6.IsExpected(endpoint, spec),
             Gateways = [.. AddressScopes.GetGateways(spec)],
             DirectSubnets = spec is { HasNat: true, LinkType.IsPrivate: false }
                 ? [.. spec.Subnets.Select(s => s.Prefix)]

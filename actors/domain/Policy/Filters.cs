@@ -80,6 +80,9 @@ public sealed record EndpointFilter(EndpointId Endpoint, ValueList<AddressFilter
     /// <summary>Whether packets from other source addresses pass. They are recorded either way.</summary>
     public bool AuditsSources { get; init; }
 
+    /// <summary>Whether router advertisements are dropped, because the resulting addresses could not send.</summary>
+    public bool IgnoresRouters { get; init; }
+
     public IEnumerable<GroupId> Groups => Addresses.SelectMany(address => address.Groups);
 }
 

@@ -2,6 +2,7 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Nat;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Slaac;
 
 namespace IpvlanActors.Domain.Reconciling;
@@ -96,6 +97,8 @@ public sealed record DesiredKernel(
                 IsParentInSandbox = endpoint.Parent is not null,
                 Spec = GetLinkSpec(endpoint, spec),
                 Slaac = SlaacRules.GetSettings(endpoint, spec),
+                KeepsIpv6 = LanIpv6.IsExpected(endpoint, spec) && PolicyOption.GetValue(spec) != PolicyOption.Closed,
+                IgnoresPrefixes = LanIpv6.IgnoresPrefixes(endpoint, spec),
             }
             : null;
 

@@ -17,7 +17,7 @@ public static class LinkDifferences
             yield return $"MTU is {link.Mtu} instead of {mtu}";
         if (slave.Spec.Mac is { } mac && link.Mac != mac)
             yield return $"MAC address is {link.Mac} instead of {mac}";
-        if (actual.Ipv6 != slave.HasIpv6)
+        if (actual.Ipv6 != slave.HasIpv6 && !slave.KeepsIpv6)
             yield return actual.Ipv6 ? "IPv6 is enabled" : Ipv6Disabled;
         foreach (var address in slave.Addresses.Except(actual.Addresses))
             yield return $"address {address} is missing";

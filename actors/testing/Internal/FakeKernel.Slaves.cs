@@ -43,7 +43,7 @@ public sealed partial class FakeKernel
             ParentIndex = parent.Index,
             Alias = slave.Alias,
             Mtu = slave.Mtu ?? parent.Mtu,
-            Ipv6 = slave.HasIpv6,
+            Ipv6 = slave.HasIpv6 || slave.KeepsIpv6,
         };
         sandbox.Links.Add(link);
         List<string> lines = [operation, KernelText.MarkSlave(slave)];
@@ -80,7 +80,8 @@ public sealed partial class FakeKernel
         var mtu = slave.Mtu ?? link.Mtu;
         if (link.Name != slave.Name || link.Alias != slave.Alias || link.Mtu != mtu)
             lines.Add(KernelText.MarkSlave(slave));
-        (link.Name, link.Alias, link.Mtu, link.Ipv6) = (slave.Name, slave.Alias, mtu, slave.HasIpv6);
+        (link.Name, link.Alias, link.Mtu) = (slave.Name, slave.Alias, mtu);
+        link.Ipv6 = slave.KeepsIpv6 ? link.Ipv6 : slave.HasIpv6;
         sandbox.Routes.RemoveAll(r => r.Device == link.Name && slave.Routes.Any(own => own.Key == r.Key && own != r));
         var fault = Complete(slave, sandbox, link, lines);
         Record(lines);

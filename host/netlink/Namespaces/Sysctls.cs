@@ -37,6 +37,16 @@ internal sealed partial class Sysctls : IDisposable
     /// <summary>Makes the link ignore addresses and default routes from router advertisements.</summary>
     public void DisableAcceptRa(LinkName link) => Set(link, "accept_ra", false);
 
+    /// <summary>Makes the link form no addresses from router advertisements. It still accepts their routes.</summary>
+    public void DisableAutoconf(LinkName link) => Set(link, "autoconf", false);
+
+    /// <summary>Sets whether advertisements add a default route, which yields to configured ones.</summary>
+    public void SetDefaultRouter(LinkName link, bool isAccepted)
+    {
+        Set(link, "accept_ra_defrtr", isAccepted);
+        Set(link, "ra_defrtr_metric", SlaacSettings.DefaultRouteMetric.ToString(CultureInfo.InvariantCulture));
+    }
+
     /// <summary>
     /// Makes the link announce its IPv6 addresses when it comes up. If this cannot be set, neighbours discover them
     /// later.
@@ -58,8 +68,7 @@ internal sealed partial class Sysctls : IDisposable
     {
         Set(link, "accept_ra", "2"); // 1 would ignore advertisements in a container that forwards packets
         Set(link, "autoconf", true);
-        Set(link, "accept_ra_defrtr", settings.AcceptsDefaultRoute);
-        Set(link, "ra_defrtr_metric", SlaacSettings.DefaultRouteMetric.ToString(CultureInfo.InvariantCulture));
+        SetDefaultRouter(link, settings.AcceptsDefaultRoute);
         EnableNdiscNotify(link);
         Set(link, "stable_secret", settings.Secret.ToString());
         if (settings.UsesMac)

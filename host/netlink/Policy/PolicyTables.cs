@@ -223,6 +223,8 @@ internal sealed partial class PolicyTables
         }
 
         yield return _rule.Meta(index, LoopbackIndex).Accept();
+        if (isReceived && filter.IgnoresRouters && link is { } receiver)
+            yield return IsIcmp6(_rule.Link(name, receiver).Family(IpFamily.V6), RouterAdvertisement).Drop();
 
         // Conntrack leaves neighbour discovery and MLD untracked.
         yield return _rule.HasBits(NFT_CT_STATE, Related | NF_CT_STATE_UNTRACKED_BIT).Accept();
