@@ -7,6 +7,7 @@ internal static class HostMerge
 {
     /// <summary>
     /// Merges all copies of the cluster's host list. A removed host is kept only if it registered again afterwards.
+    /// A retirement also applies to a host that is present, which was on the other side of a split.
     /// </summary>
     public static void MergeHosts(MergeDraft draft, MergeContext context)
     {
@@ -14,6 +15,8 @@ internal static class HostMerge
             .Catalogues.Select(c => (c.Hosts, Removals: c.Tombstones.HostRemovals))
             .Prepend((draft.State.Hosts, Removals: draft.State.Tombstones.HostRemovals))
             .ToList();
+        var retired = new List<HostId>();
+        var own = draft.Reports.Values.Where(r => !draft.IsForeign(r)).Select(r => r.Catalogue).ToList();
         foreach (var host in sources.SelectMany(s => s.Hosts.Keys.Concat(s.Removals.Keys)).Distinct().Order())
         {
             var removals = sources.Max(s => s.Removals.GetValueOrDefault(host));
@@ -24,6 +27,7 @@ internal static class HostMerge
                 .MaxBy(h => h.Incarnation);
             var known = draft.State.Hosts.GetValueOrDefault(host);
             var isPresent = draft.Reports.ContainsKey(host) || context.Reachable.Contains(host);
+            var isRetired = listed is null && host != draft.Now.Host && own.Exists(c => c.HasRetired(host));
             if (listed is not null && (known is null || listed.Incarnation > known.Incarnation))
             {
                 var identity = known ?? listed;
@@ -34,7 +38,7 @@ internal static class HostMerge
                     }
                 );
             }
-            else if (listed is null && known is not null && !isPresent)
+            else if (listed is null && known is not null && (isRetired || !isPresent))
             {
                 draft.Emit(new HostForgotten(draft.Now, host));
             }
@@ -46,7 +50,11 @@ internal static class HostMerge
                     IsRetired = draft.Catalogues.Any(c => c.Tombstones.All.Contains(retirement)),
                 }
             );
+            if (isRetired)
+                retired.Add(host);
         }
+
+        retired.ForEach(draft.DiscardReport);
     }
 
     /// <summary>
@@ -56,7 +64,7 @@ internal static class HostMerge
     public static ImmutableArray<HostId> GetMissingHosts(MergeDraft draft, MergeContext context) =>
         [
             .. draft
-                .State.Hosts.Keys.Union(context.Reachable)
+                .State.Hosts.Keys.Union(context.Reachable.Where(h => !draft.State.Tombstones.IsRetired(h)))
                 .Where(h => !draft.Reports.ContainsKey(h) && !GetSuccessorCandidates(draft, context, h).Any())
                 .Order(),
         ];

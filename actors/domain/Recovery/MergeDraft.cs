@@ -24,7 +24,7 @@ internal sealed class MergeDraft
 
     public RegistryState State => Registry.State;
 
-    public SortedMap<HostId, HostReport> Reports { get; }
+    public SortedMap<HostId, HostReport> Reports { get; private set; }
 
     public IEnumerable<Catalogue> Catalogues => Reports.Values.Select(r => r.Catalogue);
 
@@ -41,6 +41,8 @@ internal sealed class MergeDraft
     public NetworkId Resolve(NetworkId network) => State.Tombstones.Resolve(network);
 
     public string GetHostName(HostId host) => State.Hosts.GetValueOrDefault(host)?.Name ?? host.ToString();
+
+    public void DiscardReport(HostId host) => Reports = Reports.Remove(host);
 
     public void Emit(RegistryEvent @event)
     {

@@ -60,6 +60,33 @@ public sealed class PromotedRegistryTests
     }
 
     [Fact]
+    public void Host_that_the_other_side_of_a_split_forgot_stays_retired_although_it_has_reported()
+    {
+        var forgotten = WithOwner
+            .Apply(new HostForgotten(At(), HostC))
+            .Apply(Web, new BlockFenced(At(10), Block, HostC, 2));
+
+        var after = Promote(Founded, WithOwner, forgotten, HostC);
+
+        Assert.Equal([HostA, HostB], after.State.Hosts.Keys);
+        Assert.True(after.State.Tombstones.IsRetired(HostC));
+        Assert.Empty(after.Journal(Web).State.Owners);
+        Assert.Contains(Block, after.Journal(Web).State.CoolingDown.Keys);
+    }
+
+    [Fact]
+    public void Revocation_on_either_side_of_a_split_holds()
+    {
+        var after = Promote(
+            Founded,
+            Founded.Apply(new AccessRevoked(At(), "ci")),
+            Founded.Apply(new AccessRevoked(At(), "ops"))
+        );
+
+        Assert.Equal(["ci", "ops"], after.State.Revoked.Keys.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public void Cooldown_in_an_old_catalogue_does_not_affect_a_later_claim_or_release()
     {
         var old = WithOwner.Apply(new HostForgotten(At(), HostC)).Apply(Web, new BlockFenced(At(10), Block, HostC, 2));

@@ -127,6 +127,16 @@ public class RegistryMergeTests
     }
 
     [Fact]
+    public void Retirement_in_another_cluster_does_not_remove_a_present_host()
+    {
+        var foreign = CatalogueOf(Initialized.Apply(new HostForgotten(At(), HostB))) with { Cluster = Guid.NewGuid() };
+
+        var result = Merge(Initialized, Report(HostA, foreign), Report(HostB, CatalogueOf(Initialized)));
+
+        Assert.Equal([HostA, HostB], result.After.State.Hosts.Keys);
+    }
+
+    [Fact]
     public void Recovery_restores_the_issued_credentials_of_this_cluster_only()
     {
         var issued = new CredentialIssued(At(1), "billing", "client", "", "ab", "cd", At(1).At.AddYears(100));

@@ -3,6 +3,7 @@ using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Registry;
 using Xunit;
@@ -83,6 +84,23 @@ public sealed partial class RegistryActorTests
         _node.ReadModels.Writers.Catalogue.Current = CreateLargeCatalogue(version: 5_000);
         _registry = Sys.ActorOf(Props.Create<RegistryActor>(_node, _hosts, CreateTestProbe().Ref));
         AssertRefused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1)));
+    }
+
+    [Fact]
+    public async Task Registry_host_retires_when_a_report_shows_that_the_other_side_of_a_split_forgot_it()
+    {
+        var two = CreateTestProbe();
+        await Ask(new RegisterHostRequest(At(Two), "h2"));
+        _hosts.Known[Two] = two;
+        var seen = await Catalogue();
+        var retirement = new RemovedHost(One, 1) { IsRetired = true };
+        seen = seen with { Hosts = seen.Hosts.Remove(One), Tombstones = seen.Tombstones.With(retirement) };
+
+        AssertRefused("accepts no changes", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)));
+        await two.ExpectMsgAsync<HostReportRequest>(WaitTimeout);
+        two.Reply(SplitReport(Two, seen).Single());
+
+        Assert.Equal(IdentityEnd.Retired, await _node.Ended.Task.WaitAsync(WaitTimeout));
     }
 
     private static ImmutableArray<HostReportPart> SplitReport(HostId host, Catalogue catalogue) =>

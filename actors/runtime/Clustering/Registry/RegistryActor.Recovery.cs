@@ -121,6 +121,19 @@ internal sealed partial class RegistryActor : IWithTimers
             return;
         }
 
+        // The other side of a split has forgotten this host. The merge cannot remove the registry's own host.
+        if (
+            _reports[host].Catalogue is var seen
+            && seen.Cluster == State.Cluster
+            && seen.HasRetired(node.Host)
+            && !State.Tombstones.IsRetired(node.Host)
+        )
+        {
+            _reports.Remove(host);
+            node.Ended.TrySetResult(IdentityEnd.Retired);
+            return;
+        }
+
         Merge(_afterReport.Remove(host, out var onMerged) ? onMerged : null);
     }
 
@@ -194,7 +207,8 @@ internal sealed partial class RegistryActor : IWithTimers
                 + $"{names}. "
                 + (
                     absent.Count > 0
-                        ? "Start those hosts, or run 'ipvlanctl cluster forget HOST' for any that are permanently gone."
+                        ? "Start or reconnect those hosts. Run 'ipvlanctl cluster forget HOST' only for one that is "
+                            + "permanently gone."
                         : "If this persists, run 'ipvlanctl doctor' there."
                 )
         );
