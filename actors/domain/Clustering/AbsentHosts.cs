@@ -12,12 +12,18 @@ public sealed class AbsentHosts
     private Dictionary<string, TimeSpan> _since = [];
     private int _turn;
 
-    /// <summary>Returns the hosts for the one member of a large cluster that looks for them.</summary>
+    /// <summary>Returns the hosts for a member of a large cluster that looks for them.</summary>
     /// <param name="urgent">The seeds and voters, around which a separate cluster would form.</param>
-    public IEnumerable<string> Select(ImmutableArray<string> missing, IEnumerable<string> urgent, TimeSpan now)
+    /// <param name="isBlocked">The registry is missing or waits for hosts, so there is no grace period.</param>
+    public IEnumerable<string> Select(
+        ImmutableArray<string> missing,
+        IEnumerable<string> urgent,
+        bool isBlocked,
+        TimeSpan now
+    )
     {
         _since = missing.ToDictionary(host => host, host => _since.GetValueOrDefault(host, now));
-        var overdue = missing.RemoveAll(host => now - _since[host] < GracePeriod);
+        var overdue = missing.RemoveAll(host => !isBlocked && now - _since[host] < GracePeriod);
         _turn = (_turn + 1) % Math.Max(overdue.Length, 1);
         return urgent.Intersect(missing).Union(overdue.Skip(_turn).Take(1));
     }

@@ -24,6 +24,9 @@ public sealed record SearchInput(MembershipReport Own, ImmutableArray<string> Pe
     /// <summary>The peers that are voters of the registry.</summary>
     public ImmutableArray<string> VoterAddresses { get; init; } = [];
 
+    /// <summary>The member for whose partition this host has left its own, or null.</summary>
+    public string? Target { get; init; }
+
     /// <summary>This machine has just booted, so its switch port may not be forwarding yet.</summary>
     public bool IsBooting { get; init; }
 
@@ -186,7 +189,9 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
         var allReplied = silent.Count == 0;
         if (FindBestMember(input.Own, fresh) is { } member)
         {
-            return allReplied || now - StartedAt >= ReplyCollectionDelay
+            // Members of the abandoned partition may reply first.
+            var awaitsTarget = input.Target is { } target && silent.Contains(target) && !IsDown(target, input, now);
+            return allReplied || now - StartedAt >= (awaitsTarget ? ResponseTimeout : ReplyCollectionDelay)
                 ? new(member, ShouldForm: false)
                 : SearchStep.KeepSearching;
         }

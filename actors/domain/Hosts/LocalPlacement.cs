@@ -76,5 +76,12 @@ public sealed class LocalPlacement : RegistryPlacement
         return new() { Record = isRecorded ? successor.Promotion : null, Rejoins = self is not null };
     }
 
+    /// <summary>
+    /// Includes the promotions, so that all hosts of one side have the same rank. Some journal the new term
+    /// immediately, but the promoted host does so only when its registry has recovered.
+    /// </summary>
+    public override long GetTermToReport(HostState host, IEnumerable<Promotion> announced) =>
+        announced.Select(p => p.Term).Append(base.GetTermToReport(host, announced)).Max();
+
     public override ImmutableArray<HostId> GetVotersToRecord(MembershipReport member) => member.Voters;
 }

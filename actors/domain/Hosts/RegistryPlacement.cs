@@ -30,6 +30,10 @@ public abstract class RegistryPlacement
     /// <param name="holders">The members with the registry role, oldest first.</param>
     public abstract PlacementStep Review(HostState host, ImmutableArray<RoleHolder> holders);
 
+    /// <summary>Returns the term by which the host's side of a split is ranked.</summary>
+    /// <param name="announced">The promotions that members announce.</param>
+    public virtual long GetTermToReport(HostState host, IEnumerable<Promotion> announced) => host.Cluster?.Term ?? 0;
+
     /// <summary>Returns the voters to journal when joining through a member.</summary>
     public abstract ImmutableArray<HostId> GetVotersToRecord(MembershipReport member);
 

@@ -4,6 +4,7 @@ using Akka.Cluster;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Replication;
@@ -176,10 +177,28 @@ public sealed class BoundedMeshTests
     public void Absent_voter_is_queried_immediately_and_other_hosts_in_turn_after_a_minute()
     {
         var (absent, later) = (new AbsentHosts(), AbsentHosts.GracePeriod);
-        Assert.Equal(["v"], absent.Select(["a", "b", "v"], ["v", "present"], TimeSpan.Zero));
-        var queried = Enumerable.Range(0, 2).SelectMany(_ => absent.Select(["a", "b", "new"], [], later));
+        Assert.Equal(["v"], absent.Select(["a", "b", "v"], ["v", "present"], isBlocked: false, TimeSpan.Zero));
+        var queried = Enumerable
+            .Range(0, 2)
+            .SelectMany(_ => absent.Select(["a", "b", "new"], [], isBlocked: false, later));
         Assert.Equal(["a", "b"], queried.Order());
     }
+
+    [Fact]
+    public void Member_of_a_retired_host_is_marked_as_down_once_it_is_unreachable()
+    {
+        var (retired, other) = (Member(2), Member(3) with { IsReachable = false });
+        var retirement = new RemovedHost(retired.Host!.Value, 1) { IsRetired = true };
+        var catalogue = Catalogue.Empty with { Tombstones = Tombstones.Create([retirement]) };
+        var lost = retired with { IsReachable = false };
+
+        Assert.Empty(MemberSeats.FindRetired(new([Member(1), retired, other], Member(1).Id), catalogue));
+        Assert.Equal([lost], MemberSeats.FindRetired(new([Member(1), lost, other], Member(1).Id), catalogue));
+    }
+
+    [Fact]
+    public void Absent_host_is_queried_immediately_while_the_registry_is_blocked() =>
+        Assert.Equal(["a"], new AbsentHosts().Select(["a"], [], isBlocked: true, TimeSpan.Zero));
 
     [Fact]
     public async Task Agent_uses_the_roster_of_one_of_two_uplinks_and_keeps_it_while_it_replaces_both()

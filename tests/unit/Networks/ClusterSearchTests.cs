@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Hosts;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Networks;
@@ -12,6 +13,39 @@ public sealed class ClusterSearchTests
     private static readonly HostId Two = Id(2);
     private static readonly HostId Three = Id(3);
     private static readonly Guid Cluster = Id(9).Value;
+
+    [Fact]
+    public void Host_that_has_left_its_partition_waits_for_the_other_one_to_reply()
+    {
+        var input = new SearchInput(CreateReport(One, One, Two, Three), ["old", "new"], MayForm: true)
+        {
+            Target = "new",
+        };
+        var member = CreateReport(Two, One, Two, Three) with { ReachableCount = 1 };
+
+        Assert.Null(GetStep(ClusterSearch.ReplyCollectionDelay).Join);
+        Assert.Equal("old", GetStep(ClusterSearch.ResponseTimeout).Join);
+
+        SearchStep GetStep(TimeSpan now) =>
+            new ClusterSearch(default).RecordReport("old", member, now, now).Next(input, now);
+    }
+
+    [Fact]
+    public void Promoted_host_reports_the_term_of_its_promotion_before_its_registry_has_recovered()
+    {
+        var (promotion, before) = (
+            new Promotion(One, 2),
+            HostDecider.Initial with
+            {
+                Id = One,
+                Cluster = new(Cluster, 1, []),
+            }
+        );
+        var host = HostDecider.Evolve(before, new RegistryPromoted(Support.Domains.At(), promotion));
+
+        Assert.Equal(2, RegistryPlacement.Local.GetTermToReport(host, [promotion]));
+        Assert.Equal(1, RegistryPlacement.Shared.GetTermToReport(before, [promotion]));
+    }
 
     [Fact]
     public void Vote_is_binding_until_it_expires()

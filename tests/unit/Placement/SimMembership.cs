@@ -228,7 +228,10 @@ internal sealed class SimMembership(SimConnection self, ImmutableArray<string> s
         );
         var (isNew, isFounder) = (IsNew, seeds.IsEmpty || seeds[0] == self.Machine.Address);
         var mayForm = remembered.IsEmpty ? memory is null && isFounder : !isNew || isFounder;
-        var (term, version) = isNew && !IsMember ? (0, 0) : (memory?.Term ?? 0, catalogue.Version);
+        var (term, version) =
+            isNew && !IsMember
+                ? (0, 0)
+                : (self.Machine.Placement.GetTermToReport(Host, roster.Promotions), catalogue.Version);
         var known = ImmutableArray.CreateRange(remembered, m => m.Host);
         known = known.Contains(Daemon.Id) ? known : known.Add(Daemon.Id);
         ImmutableArray<HostId> hosts = mayForm ? known : [];

@@ -76,5 +76,14 @@ internal sealed class MemberSeats(int limit, TimeSpan vacancyDelay)
         return waited >= RemovalTimeout * (2 * lost.Count > members.Length ? 3 : 1) ? lost : [];
     }
 
+    /// <summary>
+    /// Returns the unreachable members of retired hosts, which would keep new members from coming up. The registry
+    /// cannot mark one as down if a merge retires it before its failure is detected.
+    /// </summary>
+    public static IEnumerable<Peer> FindRetired(Roster roster, Catalogue catalogue) =>
+        roster.Members.Where(m =>
+            m is { IsReachable: false, Status: not MemberStatus.Down, Host: { } host } && catalogue.HasRetired(host)
+        );
+
     private static bool IsActive(Peer peer) => peer is { Host: not null, IsReachable: true, IsStaying: true };
 }

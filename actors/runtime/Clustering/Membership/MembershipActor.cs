@@ -78,7 +78,7 @@ internal sealed class MembershipActor(
     protected override void PreStart()
     {
         _reports = new(node, _cluster, settings);
-        _partitions = new(_cluster, supervisor);
+        _partitions = new(id => _cluster.State.Members.FirstOrDefault(m => m.UniqueAddress == id)?.Status, supervisor);
         _finder = new(settings, _reports, _ports, _cluster.SelfAddress.ToString());
         Self.Tell(new Tick());
         Timers.StartPeriodicTimer(nameof(Tick), new Tick(), TickInterval);
@@ -104,7 +104,7 @@ internal sealed class MembershipActor(
                 break;
             case Tick when _roster.Current is { Self: not null } roster:
                 _finder.Reset(Now);
-                if ((_seats.ShouldTakeSeat(roster, Now) || MayLead) && _roster.Uplinks is [var member, ..])
+                if ((_seats.ShouldTakeSeat(roster, Now) || MayLead) && FindSponsor(roster) is { } member)
                     TryJoin(member.ToString());
                 break;
             case Tick:
@@ -162,14 +162,22 @@ internal sealed class MembershipActor(
         }
     }
 
-    private MembershipReport BuildReport(Address? to, int? instance = null) =>
-        _finder.BuildReport(to, instance, Now) with
+    /// <summary>Returns an uplink that is not leaving, or null. A leaving one may be abandoning its side.</summary>
+    private Address? FindSponsor(Roster roster) =>
+        _roster.Uplinks.FirstOrDefault(uplink => roster.Members.Any(m => m.Address == uplink && m.IsStaying));
+
+    private MembershipReport BuildReport(Address? to, int? instance = null)
+    {
+        var report = _finder.BuildReport(to, instance, Now);
+        return report with
         {
+            Referrals = _partitions.Winner is { } winner ? [winner] : report.Referrals,
             IsFull =
                 to is not null
                 && IsMember
                 && _seats.IsFull(_roster.Current, to, node.ReadModels.Catalogue.Current.Hosts.Count),
         };
+    }
 
     private bool IsRetired(MembershipReport peer) => node.ReadModels.Catalogue.Current.HasRetired(peer.Host);
 
@@ -298,32 +306,41 @@ internal sealed class MembershipActor(
     {
         _wasMember = true;
         var reachable = GetReachable();
-        _partitions.RemoveRejoined(reachable, Now);
+        _partitions.Expire(reachable, Now);
 
-        QueryHosts(SelectMissing(reachable));
+        QueryHosts(SelectMissing(reachable).Union(_partitions.Rivals));
 
         // If the member that admitted this host failed before its next gossip, the others ignore this host forever.
         // So they do if another process has taken its address, and this host can then remove no downed member. Their
-        // replies reveal that it must join again.
+        // replies reveal that it must join again. A host that is about to leave its partition refers them to the other.
         var roster = _roster.Current;
         var isJoining = roster.Self?.Status is MemberStatus.Joining or MemberStatus.WeaklyUp;
-        if (roster.Members.Any(m => m.Status == MemberStatus.Down || (isJoining && !m.IsReachable)))
+        if (
+            _partitions.Winner is not null
+            || roster.Members.Any(m => m.Status == MemberStatus.Down || (isJoining && !m.IsReachable))
+        )
         {
             QueryHosts(roster.Members.Where(m => m.IsReachable && m != roster.Self).Select(m => m.Address.ToString()));
         }
 
+        foreach (var member in MemberSeats.FindRetired(roster, node.ReadModels.Catalogue.Current))
+            _cluster.Down(member.Address);
         DownBlockingMembers();
     }
 
-    /// <summary>In a large cluster, only the oldest reachable member looks for missing hosts.</summary>
+    /// <summary>
+    /// In a large cluster, only the oldest reachable member looks for missing hosts, and a registry that awaits them.
+    /// </summary>
     private IEnumerable<string> SelectMissing(HashSet<string> reachable)
     {
         var (known, roster) = (_reports.GetPeerAddresses(), _roster.Current);
         if (known.Length < settings.MaxMembers)
             return known.RemoveAll(reachable.Contains);
-        var isInCharge = roster.Members.FirstOrDefault(m => m.IsReachable)?.Id == roster.Self?.Id;
+        var isRecovering = roster.Registry == roster.Self && !node.ReadModels.RecoveringHosts.Current.IsEmpty;
+        var isInCharge = isRecovering || roster.Members.FirstOrDefault(m => m.IsReachable)?.Id == roster.Self?.Id;
         var urgent = settings.Seeds.Take(SearchContacts.MaxSeeds).Concat(_reports.GetVoterAddresses());
-        return _absent.Select(isInCharge ? known.RemoveAll(reachable.Contains) : [], urgent, Now);
+        var missing = isInCharge ? known.RemoveAll(reachable.Contains) : [];
+        return _absent.Select(missing, urgent, isBlocked: isRecovering || roster.Registry is null, Now);
     }
 
     /// <summary>

@@ -70,6 +70,7 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         return new(own, IsStandalone ? [] : GetPeerAddresses(), MayForm: own.KnownHosts.Length > 0)
         {
             IsNew = IsNew,
+            Target = settings.JoinTarget?.Address.ToString(),
             AwaitsContact =
                 settings.JoinTarget is not null
                 || node.View.Current.Host.Voters.Any(voter => voter != node.Host)
@@ -105,7 +106,10 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         var mayForm = remembered.IsEmpty ? memory is null && isFounder : !IsNew || isFounder;
         // A formerly standalone host reports the oldest possible state, so that it loses the election to hosts that are
         // re-forming their existing cluster.
-        var (term, version) = IsNew && !IsMember ? (0, 0) : (memory?.Term ?? 0, catalogue.Version);
+        var (term, version) =
+            IsNew && !IsMember
+                ? (0, 0)
+                : (settings.Placement.GetTermToReport(models.View.Current.Host, roster.Promotions), catalogue.Version);
         if (catalogue.Cluster != default && catalogue.Cluster != memory?.Id)
             version = 0; // a merge is in progress, and the catalogue is still the previous cluster's
         var hosts = mayForm ? known : [];
