@@ -26,6 +26,8 @@ internal sealed class ContactException(string message) : IOException(message)
 {
     /// <summary>Whether every host will reject the caller, because its certificate is revoked or expired.</summary>
     public bool IsFinal { get; init; }
+
+    public bool IsRevoked { get; init; }
 }
 
 /// <summary>
@@ -82,7 +84,11 @@ internal static class ContactDialer
             var admission = await Handshake(stream, credentials, cancel).ConfigureAwait(false);
             var hasExpired = TimeProvider.System.GetUtcNow() > credentials.Certificate.NotAfter;
             return DescribeRejection(admission, credentials.Certificate) is { } rejection
-                ? throw new ContactException(rejection) { IsFinal = admission == Admission.Revoked || hasExpired }
+                ? throw new ContactException(rejection)
+                {
+                    IsFinal = admission == Admission.Revoked || hasExpired,
+                    IsRevoked = admission == Admission.Revoked,
+                }
                 : (stream, admission);
         }
         catch

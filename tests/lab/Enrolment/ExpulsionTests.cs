@@ -30,6 +30,10 @@ public sealed class ExpulsionTests : EnrolmentTestBase
         Assert.DoesNotContain(token, await other.Ctl.RunChecked("cluster token ls"), StringComparison.Ordinal);
         Assert.Equal((true, false), (await Works("ops"), await Works("spare")));
 
+        // Like an agent that has lost its uplinks, a restarted host searches for its cluster.
+        await expelled.Daemon.Restart();
+        await expelled.WaitForOutput("status", "this host's certificate is revoked");
+
         var rotated = await registry.Ctl.RunChecked("cluster ca rotate");
 
         Assert.Contains("access renew ops", rotated, StringComparison.Ordinal);

@@ -44,6 +44,11 @@ internal sealed class MembershipActor(
     /// <summary>The Akka instance that last reported from each address.</summary>
     private readonly Dictionary<string, int> _instances = [];
     private readonly PortProbe _ports = new(Context.Self, PeerTable.Of(Context.System));
+    private readonly RevocationProbe _revocation = new(
+        Context.Self,
+        PeerTable.Of(Context.System),
+        TlsSetup.Find(Context.System)
+    );
     private readonly MemberSeats _seats = new(settings.MaxMembers, settings.VacancyDelay);
     private readonly AbsentHosts _absent = new();
     private readonly DetourPlanner _detours = new(Context, Context.GetLogger());
@@ -104,6 +109,7 @@ internal sealed class MembershipActor(
                 break;
             case Tick when _roster.Current is { Self: not null } roster:
                 _finder.Reset(Now);
+                _revocation.Reset();
                 if ((_seats.ShouldTakeSeat(roster, Now) || MayLead) && FindSponsor(roster) is { } member)
                     TryJoin(member.ToString());
                 break;
@@ -125,6 +131,9 @@ internal sealed class MembershipActor(
                 break;
             case PortProbed probed:
                 _ports.OnResult(probed, Now);
+                break;
+            case RevocationProbed probed:
+                _revocation.OnResult(probed, Now);
                 break;
             case DetourQuestion question:
                 if (_detours.Answer(question) is { } answer)
@@ -236,13 +245,15 @@ internal sealed class MembershipActor(
         var now = Now;
         var (step, input) = _finder.RunRound(now);
         QueryHosts(input.Peers);
+        _revocation.Probe(input.Peers.Where(peer => input.AcceptingSince.GetValueOrDefault(peer) is not null), now);
         if (step.ShouldForm)
             Form(input.Peers.IsEmpty ? "this is the only host" : "elected by the reachable hosts");
         var member = step.Join is { } address ? _finder.Search.Reports[address].Report : null;
         var text =
             member is not null && Join(step.Join!, member) == JoinDecision.AwaitConfirmation
                 ? SearchStatusFormatter.FormatRegistryWait(member.Registry, node)
-                : SearchStatusFormatter.Format(input, _finder.Search, now, node, GetRejectionReason);
+            : member is null && _revocation.RejectedBy is { } peer ? SearchStatusFormatter.FormatRevoked(peer, node)
+            : SearchStatusFormatter.Format(input, _finder.Search, now, node, GetRejectionReason);
         supervisor.Tell(new SearchStatusChanged(text));
     }
 

@@ -111,6 +111,12 @@ internal static class SearchStatusFormatter
         + $"{KnownMembers.GetName(other, node.ReadModels)}, is down. If that host is still up, this host will join "
         + "without the registry role within 30 s.";
 
+    /// <param name="peer">The host that has rejected this host's certificate.</param>
+    public static string FormatRevoked(string peer, NodeContext node) =>
+        $"this host's certificate is revoked, so {FormatHosts([peer], node)} rejects it. Containers keep running. Run "
+        + "'ipvlanctl access ls' on that host to see who revoked it, and 'ipvlanctl access allow' with the listed name "
+        + "to readmit this host.";
+
     private static string FormatOtherCluster((string Address, MembershipReport Report) member, NodeContext node) =>
         $"{FormatHosts([member.Address], node)} is in another cluster, which this host has not merged with. Run "
         + "'ipvlanctl cluster merge --dry-run' for a preview, or correct ipvland.cluster.seeds.";
