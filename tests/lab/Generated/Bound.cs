@@ -21,6 +21,9 @@ internal sealed record Bound(string Name, double Seconds, double LabFactor)
     /// <summary>service-addresses.md: an address moves, or a second holder gives way, within 2 s.</summary>
     public static Bound Takeover { get; } = new(nameof(Takeover), 2, 15) { GrowsOnSlowDisks = true };
 
+    /// <summary>cluster.md: all hosts agree within 30 s of the end of a split with a promotion.</summary>
+    public static Bound Reunion { get; } = new(nameof(Reunion), 30, 1.5);
+
     /// <summary>monitoring.md and policy.md: a host tests a slow disk and its tables again within 30 s.</summary>
     public static Bound Review { get; } = new(nameof(Review), 30, 1.5);
 

@@ -28,6 +28,7 @@ internal sealed partial class ScheduleRun
                 Act.SplitDaemons => Break(hosts[..1], hosts[1..], isTwoWay: true, port: ClusterPort),
                 Act.BlackHole => Break(hosts[..1], hosts[1..], isTwoWay: true, port: ClusterPort, largerThan: 500),
                 Act.Lossy => Break(hosts, others, isTwoWay: true, percent: step.Number),
+                Act.Secede => TrySecede(),
                 Act.Heal => Heal(),
                 Act.Start => StartAll(hosts),
                 Act.PowerOff => PowerOff(hosts),
@@ -43,6 +44,14 @@ internal sealed partial class ScheduleRun
             }
         );
         return outcome;
+
+        Task TrySecede()
+        {
+            outcome = CanSecede(hosts) ? "" : Skipped;
+            return outcome == Skipped
+                ? Impossible
+                : Secede(hosts, forgetsLast: step.Number % 2 == 1 && hosts.Count > 1);
+        }
 
         async Task ApplyToEach()
         {

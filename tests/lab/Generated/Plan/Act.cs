@@ -171,6 +171,12 @@ public enum Act
     /// <summary>Deletes eth0, and with it the links of the containers.</summary>
     LoseParent,
 
+    /// <summary>
+    /// Cuts the hosts off together and promotes the first, while the other side revokes a name. If N is odd and there
+    /// are several hosts, the last one then fails, and the other side forgets it. The split ends with the step.
+    /// </summary>
+    Secede,
+
     /// <summary>Ends all faults of the network.</summary>
     Heal,
 

@@ -45,6 +45,8 @@ public sealed partial class ScheduleGenerator
         .. Of(Kind.Fault, "Compact W", "Compact *"),
         new(Kind.Fault, "Renumber W N", Without: Unenrolled),
         new(Kind.Damage, "Leave D", Without: Traits.Docker),
+        .. Unless(Traits.Postgres | Traits.Old, Of(Kind.Procedure, "Secede F1", "Secede Y", "Secede X Y")),
+        new(Kind.Damage, "Secede Y D 1 |", Without: Traits.Postgres | Traits.Old | Traits.Docker),
         .. Unless(Traits.Traffic, Of(Kind.Fault, "Backup *")),
         .. Unless(Traits.Traffic, Of(Kind.Damage, "Restore D N; Start D", "Restore D N; Start D")),
     ];
