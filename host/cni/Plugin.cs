@@ -323,6 +323,7 @@ internal sealed class Plugin
         var valid = PreviousResult
             .ReadValidAttachments(_configuration)
             .Select(a => Attachment.GetEndpointName(_configuration, a.Container, a.IfName))
+            .Where(name => name.Length <= InputLimits.MaxEndpointNameLength) // Others cannot exist, and waste memory.
             .ToHashSet();
         var errors = new List<CniException>();
         IEnumerable<string> existing = [];
