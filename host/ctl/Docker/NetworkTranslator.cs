@@ -131,7 +131,9 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
                 o.Key != NameOption && o.Key != NetworkOptions.Gateway.Key && o.Key != MacvlanOptions.Link.Key
             )
             .ToDictionary();
-        foreach (var (key, value) in options.Where(o => !BuiltInOptions.Contains(o.Key)))
+        foreach (
+            var (key, value) in options.Where(o => !BuiltInOptions.Contains(o.Key) && !DockerdOptions.Contains(o.Key))
+        )
             Notes.Add($"Docker's driver ignores option {key}={value}");
         if (CniConventions.IsNat(options.GetValueOrDefault(NetworkOptions.Nat.Key)))
         {
@@ -197,7 +199,9 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
             AuxAddresses = [.. docker.Pools.SelectMany(p => p.AuxiliaryAddresses ?? [])],
             Internal = docker.Internal,
             Ipv4 = docker.EnableIPv4 != false,
-            Options = (docker.Options ?? []).ToImmutableSortedDictionary(StringComparer.Ordinal).Remove(NameOption),
+            Options = (docker.Options ?? [])
+                .Where(o => o.Key != NameOption && !DockerdOptions.Contains(o.Key))
+                .ToImmutableSortedDictionary(o => o.Key, o => o.Value, StringComparer.Ordinal),
         };
 
     private MigratedContainer ReadContainer(DockerContainer container, string dockerVersion)
@@ -296,7 +300,7 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
 
     private bool KeepOption(string key, string value)
     {
-        if (BuiltInOptions.Contains(key))
+        if (BuiltInOptions.Contains(key) || DockerdOptions.Contains(key))
             return true;
 
         // The other driver's options would change the type of the links, or contradict it.
