@@ -4,6 +4,7 @@ using System.Globalization;
 using cni::IpvlanActors.Cni;
 using ctl::IpvlanActors.Ctl.Yaml;
 using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Domain.Deciding;
@@ -35,6 +36,7 @@ public sealed class LimitReferenceTests
     [InlineData("Credentials", CredentialFile.MaxBytes >> 20)]
     [InlineData("Journal export", ExportFile.MaxMebibytes)]
     [InlineData("one event", ExportFile.MaxLineMebibytes)]
+    [InlineData("keys and configuration", ArchiveFormat.MaxFileBytes >> 20)]
     [InlineData("YAML file", YamlText.MaxBytes >> 20)]
     [InlineData("keys and values", YamlLoader.MaxValues)]
     [InlineData("nesting", YamlLoader.MaxDepth)]
