@@ -321,18 +321,21 @@ public sealed class DockerMigrateTests : IAsyncLifetime
     [Fact]
     public async Task Options_that_Docker_ignores_are_reported()
     {
+        const string Own = "com.docker.network.advertise_addr_nmsgs";
         _docker.Lan["Options"] = new JsonObject
         {
             ["parent"] = "eth0",
             ["mtu"] = "1400",
             ["mode"] = "l3",
+            [Own] = "1",
         };
 
         var result = await Migrate();
 
         Assert.Contains("mtu=1400. ipvland applies it", result.Error, StringComparison.Ordinal);
         Assert.Contains("mode=l3. ipvland does not know it", result.Error, StringComparison.Ordinal);
-        Assert.Equal(["mtu", "network", "parent"], _docker.Lan["Options"]!.AsObject().Select(o => o.Key).Order());
+        Assert.DoesNotContain(Own, result.Error, StringComparison.Ordinal);
+        Assert.Equal([Own, "mtu", "network", "parent"], _docker.Lan["Options"]!.AsObject().Select(o => o.Key).Order());
     }
 
     [Theory]
