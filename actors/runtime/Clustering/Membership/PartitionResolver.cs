@@ -50,10 +50,8 @@ internal sealed class PartitionResolver(Func<UniqueAddress, MemberStatus?> findM
     {
         foreach (var (address, firstSeenAt) in _firstSeenAt)
         {
-            if (
-                reachable.Contains(address)
-                && now - _lastSeenAt.GetValueOrDefault(address, firstSeenAt) > SettleTime * 2
-            )
+            var lastSeenAt = _lastSeenAt.GetValueOrDefault(address, firstSeenAt);
+            if (reachable.Contains(address) && now - lastSeenAt > SettleTime * 2)
                 Forget(address);
         }
 
@@ -113,9 +111,10 @@ internal sealed class PartitionResolver(Func<UniqueAddress, MemberStatus?> findM
         var duration = sentAt - _firstSeenAt[peer];
         if (duration < SettleTime)
             return false;
+        var isConfirmed = now - _confirmedAt < ConfirmationLifetime;
         if (isEvident ? own.ShouldYieldTo(other) : losesToOtherRegistry && duration >= OneSidedSettleTime)
             supervisor.Tell(new JoinInstead(address));
-        else if (listed is not null && !(now - _confirmedAt < ConfirmationLifetime))
+        else if (listed is not null && !isConfirmed)
             supervisor.Tell(new RemovedFromCluster());
         return false;
     }
