@@ -134,7 +134,9 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
         foreach (
             var (key, value) in options.Where(o => !BuiltInOptions.Contains(o.Key) && !DockerdOptions.Contains(o.Key))
         )
+        {
             Notes.Add($"Docker's driver ignores option {key}={value}");
+        }
         if (CniConventions.IsNat(options.GetValueOrDefault(NetworkOptions.Nat.Key)))
         {
             Problems.Add(

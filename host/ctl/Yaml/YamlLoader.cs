@@ -156,10 +156,12 @@ internal sealed class YamlLoader
     {
         _count += count;
         if (_count > MaxValues)
+        {
             throw Stop(
                 line,
                 $"the file and its aliases expand to more than {MaxValues} keys and values. Split the file."
             );
+        }
     }
 
     private void CheckSize(long size, int line)

@@ -231,9 +231,11 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
             var group = entry.GroupName.Length > 0 ? FileOwners.FindGroup(entry.GroupName) : (uint)entry.Gid;
             FileOwners.Change(path, user, group);
             if (user is null || group is null)
+            {
                 note(
                     $"this machine lacks the owner {entry.UserName}:{entry.GroupName} of {entry.Name}, so root has it."
                 );
+            }
         }
 
         File.SetUnixFileMode(path, entry.Mode);
