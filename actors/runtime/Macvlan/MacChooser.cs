@@ -135,15 +135,13 @@ internal sealed class MacChooser
     /// </summary>
     private async Task<Refusal?> WaitForCluster()
     {
+        if (Models.Catalogue.Current.Hosts.Count == 1)
+            return null;
         await Models.Confirmation.Current;
-        if (Models.Catalogue.Current.Hosts.Count > 1)
-        {
-            await Models.WaitUntil(
-                () => !Models.Registration.Current.IsPending || Models.IsRegistryDown,
-                RegistrationTimeout
-            );
-        }
-
+        await Models.WaitUntil(
+            () => !Models.Registration.Current.IsPending || Models.IsRegistryDown,
+            RegistrationTimeout
+        );
         return Models.Registration.Current.IsAwaitingConfirmation ? Models.Fence : null;
     }
 
