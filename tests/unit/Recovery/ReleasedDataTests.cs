@@ -124,10 +124,12 @@ public sealed class ReleasedDataTests : IDisposable
             OrphanedLinks.None.ByNetwork
         );
         var parts = HostReportParts.Split(report);
-        return HostReportParts.Assemble(
+        var received = HostReportParts.Assemble(
             report.Host,
             new(0, 0, report.Catalogue.Version, [.. parts.SelectMany(p => p.Part.Changes)])
         );
+        Assert.Equal(report.Catalogue.Policy.Claims, received.Catalogue.Policy.Claims);
+        return received;
     }
 
     private static List<KeyValuePair<Prefix, BlockOwner>> Owners(RegistrySnapshot registry) =>

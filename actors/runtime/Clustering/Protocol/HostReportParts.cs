@@ -12,7 +12,6 @@ internal static class HostReportParts
 {
     public const int MaxItems = 1_000_000;
 
-    private const byte HoldingsTag = (byte)'o';
     private const int ChunkBytes = 16 * 1024;
 
     public static ImmutableArray<HostReportPart> Split(HostReport report)
@@ -34,7 +33,7 @@ internal static class HostReportParts
     {
         var catalogue = CatalogueItems.Apply(Catalogue.Empty, delta.To, delta.Changes);
         var chunks = delta
-            .Changes.Where(c => c.Key.Span is [HoldingsTag, _, _, _, _])
+            .Changes.Where(c => c.Key.Span is [CatalogueItems.HoldingsTag, _, _, _, _])
             .OrderBy(c => BinaryPrimitives.ReadInt32BigEndian(c.Key.Span[1..]))
             .ToList();
         return chunks.Count == 0
@@ -49,7 +48,7 @@ internal static class HostReportParts
 
     private static FeedChange ToFeedItem(byte[] chunk, int index)
     {
-        Span<byte> key = [HoldingsTag, 0, 0, 0, 0];
+        Span<byte> key = [CatalogueItems.HoldingsTag, 0, 0, 0, 0];
         BinaryPrimitives.WriteInt32BigEndian(key[1..], index);
         return new(Octets.CopyFrom(key), Octets.CopyFrom(chunk));
     }

@@ -13,6 +13,9 @@ namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 /// </summary>
 internal static class CatalogueItems
 {
+    /// <summary>Marks the items of a host's state report that are not part of its catalogue.</summary>
+    public const byte HoldingsTag = (byte)'o';
+
     private const byte HostTag = (byte)'h';
     private const byte NetworkTag = (byte)'n';
     private const byte BlockTag = (byte)'b';
@@ -23,7 +26,7 @@ internal static class CatalogueItems
     private const byte TombstoneTag = (byte)'t';
     private const byte HeaderTag = (byte)'c';
     private const byte RuleTag = (byte)'p';
-    private const byte ClaimTag = (byte)'o';
+    private const byte ClaimTag = (byte)'l';
     private const byte PolicyTag = (byte)'q';
     private const int IdBytes = 16;
 
@@ -137,6 +140,8 @@ internal static class CatalogueItems
                     break;
                 case BlockTag:
                     blocks[id.ToNetworkId()] = GetBlocks(id.ToNetworkId()).Remove(suffix.ToPrefix());
+                    break;
+                case HoldingsTag: // The compiler rejects this case if another kind of item takes the tag.
                     break;
             }
         }
