@@ -156,9 +156,6 @@ internal sealed record DockerHostConfig(string NetworkMode, DockerRestartPolicy?
     public string? PidMode { get; init; }
 
     public string? IpcMode { get; init; }
-
-    /// <summary>The legacy links, as <c>/NAME:/PARENT/ALIAS</c>.</summary>
-    public List<string>? Links { get; init; }
 }
 
 /// <param name="HostPort">A port, a range, or empty for any port.</param>

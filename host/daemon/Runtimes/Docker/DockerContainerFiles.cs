@@ -60,26 +60,16 @@ internal sealed class DockerContainerFiles(string cache)
             && container.AwaitsRestart(ReadHostConfig(directory).RestartPolicy)
         select new StartingContainer(Path.GetFileName(directory), container.Name?.TrimStart('/') ?? "");
 
-    /// <summary>Returns whether another container's start needs one of these to run.</summary>
-    public bool HasDependents(IReadOnlyList<StartingContainer> containers) =>
+    /// <summary>Returns whether another container uses one of this container's namespaces.</summary>
+    public bool IsShared(StartingContainer container) =>
         Directory
             .EnumerateDirectories(GetDirectory())
             .Where(directory => File.Exists(Path.Combine(directory, ConfigFile)))
             .Select(ReadHostConfig)
-            .SelectMany(config =>
-                new[] { config.NetworkMode, config.PidMode, config.IpcMode }.Concat(config.Links ?? [])
-            )
-            .Select(reference =>
-                reference?.Split(':') switch
-                {
-                    ["container", var shared] => shared,
-                    [var linked, _] => linked,
-                    _ => "",
-                }
-            )
-            .Any(name =>
-                name.Length > 0
-                && containers.Any(c => c.Name == name.TrimStart('/') || c.Id.StartsWith(name, StringComparison.Ordinal))
+            .SelectMany(config => new[] { config.NetworkMode, config.PidMode, config.IpcMode })
+            .Any(mode =>
+                mode?.Split(':') is ["container", var owner]
+                && (owner == container.Name || container.Id.StartsWith(owner, StringComparison.Ordinal))
             );
 
     private static DockerHostConfig ReadHostConfig(string directory) =>

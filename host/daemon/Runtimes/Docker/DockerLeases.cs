@@ -53,8 +53,8 @@ internal sealed class DockerLeases(StartingContainers? starting)
             );
     }
 
-    /// <inheritdoc cref="StartingContainers.CanStartSeparately"/>
-    public bool CanStartSeparately(CreateEndpointCall call) => starting?.CanStartSeparately(call.NetworkID) == true;
+    /// <inheritdoc cref="StartingContainers.OnUnknown"/>
+    public void OnUnknown(EndpointId endpoint) => starting?.OnUnknown(endpoint);
 
     public static string? ReadName(CreateEndpointCall call) =>
         call.Options?.GetValueOrDefault(NameKey).ToString() switch

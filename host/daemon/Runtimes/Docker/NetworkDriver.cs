@@ -342,16 +342,6 @@ internal sealed class NetworkDriver(
             DockerLeases.CheckOptions(call);
         var derivesMac = mac is null && state.Spec.HasOwnMacs;
         var (identity, hostName) = await Identify(call, state, derivesMac);
-        if (identity is null && derivesMac && leases.CanStartSeparately(call))
-        {
-            requestResync();
-            throw Refuse(
-                RefusalCodes.Busy,
-                "Docker is starting several containers at once, so this one's MAC address is unknown. ipvland starts "
-                    + "it alone in a few seconds."
-            );
-        }
-
         var command = new CreateEndpointCommand(
             network.Value,
             ToEndpointId(call.EndpointID),
@@ -383,6 +373,8 @@ internal sealed class NetworkDriver(
 
         // dockerd rejects a response that repeats a value from its request.
         var endpoint = reply.Match(created => created.Endpoint, refused => throw new RefusedException(refused));
+        if (derivesMac && identity is null)
+            leases.OnUnknown(endpoint.Endpoint);
         var chosen = endpoint.GetMac(state.Spec);
         var link = given is null && chosen is not null ? new JsonObject { ["MacAddress"] = chosen } : [];
         foreach (var address in endpoint.Addresses.Where(a => usesDhcp && (a.Address.IsV4 || command.Ip6 is null)))

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json;
+using System.Threading.Channels;
 using IpvlanActors.Api.Docker;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;
@@ -22,11 +23,16 @@ internal sealed class StartingContainers(DockerApi api, DockerContainerFiles fil
     /// <summary>The inspections that outlasted an earlier call, by container ID.</summary>
     private readonly ConcurrentDictionary<string, Task> _blocked = [];
 
+    private readonly Channel<EndpointId> _unknown = Channel.CreateUnbounded<EndpointId>();
+
     /// <summary>Completes when dockerd has started its containers and serves its API.</summary>
     private volatile Task _startup = Task.CompletedTask;
 
     /// <summary>How long an idle dockerd may take to respond to a request that waits for no lock.</summary>
     public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>The endpoints that a starting dockerd has created for unknown containers.</summary>
+    public ChannelReader<EndpointId> UnknownAtStartup => _unknown.Reader;
 
     /// <summary>Reports that a new dockerd process has loaded the plugin.</summary>
     public void OnActivated() => _startup = WaitForApi();
@@ -69,22 +75,11 @@ internal sealed class StartingContainers(DockerApi api, DockerContainerFiles fil
         }
     }
 
-    /// <summary>
-    /// Returns whether a starting dockerd is restarting several of the network's containers at once, and
-    /// <see cref="DockerReconciler"/> could start them one at a time instead.
-    /// </summary>
-    public bool CanStartSeparately(string network)
+    /// <summary>Reports that an endpoint was created for an unknown container.</summary>
+    public void OnUnknown(EndpointId endpoint)
     {
-        try
-        {
-            return !_startup.IsCompleted
-                && files.ListAwaitingRestart(network, _ => true).ToList() is [_, _, ..] containers
-                && !files.HasDependents(containers);
-        }
-        catch (Exception e) when (IsQueryFailure(e))
-        {
-            return false;
-        }
+        if (!_startup.IsCompleted)
+            _unknown.Writer.TryWrite(endpoint);
     }
 
     /// <summary>Returns the name of a selected container that dockerd is starting, or null if there is none.</summary>
