@@ -22,6 +22,7 @@ internal sealed class MacChooser
 
     private readonly CommandContext _context;
     private readonly MacClaims _claims = new();
+    private readonly Task _registrationDeadline = Task.Delay(RegistrationTimeout);
 
     /// <param name="getClaims">Returns the claims of the joins in progress on this host.</param>
     public MacChooser(CommandContext context, Func<JoinClaim[]> getClaims)
@@ -130,17 +131,17 @@ internal sealed class MacChooser
     }
 
     /// <summary>
-    /// Waits until a host that has just started has reached the registry, or has found that it cannot. Until then, it
-    /// knows neither the other hosts nor their new containers.
+    /// Waits until a host that has just started has reached the registry, or has tried for long enough. Until then,
+    /// it knows neither the other hosts nor their new containers.
     /// </summary>
     private async Task<Refusal?> WaitForCluster()
     {
-        if (Models.Catalogue.Current.Hosts.Count == 1)
+        if (!Models.View.Current.Host.HasHadPeers)
             return null;
         await Models.Confirmation.Current;
         await Models.WaitUntil(
-            () => !Models.Registration.Current.IsPending || Models.IsRegistryDown,
-            RegistrationTimeout
+            () => Models.Registration.Current is { IsPending: false, IsUnanswered: false },
+            _registrationDeadline
         );
         return Models.Registration.Current.IsAwaitingConfirmation ? Models.Fence : null;
     }
@@ -154,7 +155,10 @@ internal sealed class MacChooser
     private bool IsReachable(HostId host) => !Models.IsHostStale(host);
 
     private IEnumerable<HostId> FindListed(MacQuery query) =>
-        Models.Directory.Current.FindByMac(query.Mac).Where(e => Concerns(query, e.Network)).Select(e => e.Host);
+        Models
+            .Directory.Current.FindByMac(query.Mac)
+            .Where(e => Concerns(query, e.Network) && !Models.IsHostForgotten(e.Host))
+            .Select(e => e.Host);
 
     /// <summary>Describes the local endpoint that has the address in the query's segment, or returns null.</summary>
     private async Task<string?> FindHolder(MacQuery query)

@@ -49,6 +49,11 @@ public class GeneratedTests
     public Task Host_without_routed_containers_reports_no_broken_tunnel() =>
         AssertPasses("tunnel", "3 Traffic Racks: Create L 424; Create L 222; Create F1 590; Join L 82; Join F2 923");
 
+    [EncryptionFact]
+    [Trait("run", "full")]
+    public Task Booted_and_new_hosts_refuse_a_MAC_address_that_is_in_use() =>
+        AssertPasses("mac", "3 Traffic: Create L 18; Join F1 1 / PowerOff F2; Join L 2; Join F1 3 / Add 0");
+
     /// <summary>Runs a schedule, and saves its steps next to the daemons' logs.</summary>
     internal static async Task<ScheduleRun> Run(Schedule schedule, string name, RunOptions options)
     {

@@ -9,6 +9,7 @@ namespace IpvlanActors.Tests.Unit.Macvlan;
 public sealed class MacClusterTests : MergeScenario
 {
     private const string Fixed = "02:00:5e:00:53:02";
+    private const string Marker = "02:00:5e:00:53:03";
 
     [Fact]
     public async Task Started_host_refuses_an_address_that_was_taken_meanwhile_and_a_removed_one_is_free()
@@ -23,23 +24,35 @@ public sealed class MacClusterTests : MergeScenario
         var create = TestNode.BuildCreate("lan", "10.9.0.0/16", ("parent", "eth0"), ("link", "macvlan"));
         var lan = Assert.IsType<NetworkReply>(await H1.Ask(create)).Network;
         await Eventually.True(() => H2.View.Networks.ContainsKey(lan), "the network is attached");
-        Assert.IsType<EndpointReply>(await Join(H2, "first", Fixed));
+        AssertJoined(await Join(H2, "first", Fixed));
         Assert.IsType<EndpointReply>(await H2.Ask(new RemoveEndpointCommand("first")));
-        Assert.IsType<EndpointReply>(await Join(H2, "marker", "02:00:5e:00:53:03"));
+        AssertJoined(await Join(H2, "marker", Marker));
         await Eventually.True(
-            () => H1.ReadModels.Directory.Current.All.ToList() is [{ Mac: "02:00:5e:00:53:03" }],
+            () => H1.ReadModels.Directory.Current.All.ToList() is [{ Mac: Marker }],
             "the removal is known"
         );
         var id = H2.Node.Context.Host;
         await H2.Stop();
         await Eventually.True(() => H1.ReadModels.IsHostStale(id), "the host has left");
 
-        Assert.IsType<EndpointReply>(await Join(H1, "second", Fixed));
+        AssertJoined(await Join(H1, "second", Fixed));
 
         await H2.Start();
         var refusal = Assert.IsType<Refused>(await Join(H2, "third", Fixed)).Reasons[0];
         Assert.Contains("in use by endpoint second on host h1", refusal.Text, StringComparison.Ordinal);
+
+        await H2.Stop();
+        await Eventually.True(() => H1.ReadModels.IsHostStale(id), "the host is unreachable", seconds: 60);
+        Assert.IsType<Refused>(await Join(H1, "fourth", Marker));
+        await Eventually.True(
+            async () => await H1.Ask(new ForgetHostCommand("h2")) is not Refused,
+            "the host is forgotten"
+        );
+        await Eventually.True(() => H1.ReadModels.IsHostForgotten(id), "the catalogue has arrived");
+        AssertJoined(await Join(H1, "fifth", Marker));
     }
+
+    private static void AssertJoined(object reply) => Assert.Null((reply as Refused)?.Reasons[0].Text);
 
     private static Task<object> Join(ClusterHost host, string name, string mac)
     {
