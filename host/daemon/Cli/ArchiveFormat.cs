@@ -126,10 +126,20 @@ internal static class ArchiveFormat
         if (!IsCompressed(ReadStart(file)))
             return File.OpenRead(file);
         var unpacked = Path.Combine(staging, "archive.tar");
-        using (var source = new GZipStream(File.OpenRead(file), CompressionMode.Decompress))
-        using (var target = File.Create(unpacked))
+        try
+        {
+            using var source = new GZipStream(File.OpenRead(file), CompressionMode.Decompress);
+            using var target = File.Create(unpacked);
             source.CopyTo(target);
-        return File.OpenRead(unpacked);
+        }
+        catch (InvalidDataException e)
+        {
+            throw new InvalidDataException("its compressed data is damaged", e);
+        }
+
+        return ReadStart(unpacked).AsSpan().StartsWith("SQLite"u8)
+            ? throw new IOException($"{file} is a compressed journal. Unpack it with gunzip, and retry.")
+            : File.OpenRead(unpacked);
     }
 
     private static ArchiveContent Verify(FileStream stream)

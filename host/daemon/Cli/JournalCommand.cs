@@ -166,6 +166,12 @@ internal sealed class JournalCommand(TextWriter output, TextWriter error, Progre
     private int Restore(ParseResult parsed)
     {
         var file = parsed.GetRequiredValue(_syntax.BackupFile);
+        using (var stream = File.Exists(file) ? File.OpenRead(file) : null)
+        {
+            if (stream is { CanSeek: false })
+                throw new IOException($"{file} is a pipe. Save the backup to a file, and specify that.");
+        }
+
         var result = ArchiveFormat.IsArchive(file)
             ? OpenArchive(parsed).Restore(file, parsed.GetValue(_data))
             : JournalRestore.Run(GetJournalPath(parsed), file, DateTimeOffset.UtcNow, progress);

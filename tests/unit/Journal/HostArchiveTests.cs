@@ -124,6 +124,16 @@ public sealed class HostArchiveTests : IDisposable
         Assert.False(Path.Exists(At("new")));
     }
 
+    [Fact]
+    public void Compressed_journal_is_refused_with_advice()
+    {
+        var journal = Released.Replace(".tar.gz", ".db.gz", StringComparison.Ordinal);
+
+        var failure = Assert.Throws<IOException>(() => Open("new").Restore(journal, At("new-data")));
+
+        Assert.Contains("gunzip", failure.Message, StringComparison.Ordinal);
+    }
+
     private string At(string name) => Path.Combine(_folder, name);
 
     private HostArchive Open(string configuration) =>
