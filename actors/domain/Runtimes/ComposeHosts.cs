@@ -28,7 +28,8 @@ public static class ComposeHosts
             ? new(
                 RefusalCodes.RequestInvalid,
                 $"container {container} of the Compose project {other.Project} runs on {other.Host}, so it was not "
-                    + $"started on {host}. Use 'ipvlanctl compose up' instead of plain Compose."
+                    + $"started on {host}. Run 'ipvlanctl compose up -d', which removes it and starts this host's "
+                    + "services."
             )
             : null;
 
