@@ -170,10 +170,20 @@ public sealed class LanAddressCheckTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Conflict_that_appears_later_is_reported_until_it_ends()
+    public async Task Conflict_that_appears_later_is_reported_until_it_ends_but_a_second_port_is_none()
     {
-        var network = await CreateLan();
-        _host.Kernel.SetProbeResponse(await Join("web"), Printer);
+        var secondPort = $"02:00:00:00:00:{_host.Kernel.AddLink("eth1"):x2}";
+        var network = await _node.Create("lan", "10.1.0.0/24", ("parent", "eth0"), ("host_access", "true"));
+        var address = await Join("web");
+        await Eventually.True(
+            () =>
+                _node.View.Endpoints.Count == 2
+                && _node.Context.ReadModels.Kernel.Current.Observed.Links.Any(l => l.Mac == secondPort),
+            "the host has its address and its second port"
+        );
+        var own = _node.View.Endpoints.Values.Single(e => e.Name == "@host").Addresses[0].Address;
+        _host.Kernel.SetProbeResponse($"{own}", secondPort);
+        _host.Kernel.SetProbeResponse(address, Printer);
         await CheckUntil(() => GetConflicts().Count > 0, "the conflict is reported");
         Assert.Equal(
             $"address 10.1.0.2 of endpoint web in network lan is also used by the device {Printer}",

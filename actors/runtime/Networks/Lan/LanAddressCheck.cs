@@ -133,7 +133,7 @@ internal sealed class LanAddressCheck(HostNetworkActor network, NodeContext node
 
     /// <summary>
     /// Finds devices that start to use the address of one of this host's endpoints. The host's own containers do not
-    /// receive its probes, so every reply indicates a conflict. Conflicts are reported, and the endpoint is left alone.
+    /// receive its probes, so their addresses get no reply. A conflict is reported, and the endpoint is left alone.
     /// </summary>
     private async ActorTask CheckConflicts()
     {
@@ -142,6 +142,7 @@ internal sealed class LanAddressCheck(HostNetworkActor network, NodeContext node
         _isCheckingConflicts = true;
         var replies = await probes.ProbeInBackground(probes.IsEnabled ? SelectAllocated() : [], scansLocalLinks: false);
         _isCheckingConflicts = false;
+        replies = replies?.RemoveRange(replies.Values.Where(IsFromSecondPort).Select(r => r.Address));
         if (replies is null || (replies.IsEmpty && Conflicts.IsEmpty))
             return;
 
@@ -161,6 +162,12 @@ internal sealed class LanAddressCheck(HostNetworkActor network, NodeContext node
                 : all.SetItem(network.Id, [.. replies.Values.OrderBy(r => r.Address)])
         );
     }
+
+    /// <summary>Linux answers for the address of <c>host_access</c> on every port that it has on the LAN.</summary>
+    private bool IsFromSecondPort(ProbeReply reply) =>
+        network.PendingState.FindHolder(reply.Address) is { } holder
+        && holder == network.PendingState.FindHolderByName(AddressHolder.HostName)
+        && node.ReadModels.Kernel.Current.Observed.Links.Any(link => link.Mac == reply.Mac);
 
     /// <summary>Returns the addresses with a known conflict, and the next allocated addresses in turn.</summary>
     private ImmutableArray<Ip> SelectAllocated()
