@@ -7,6 +7,14 @@ namespace IpvlanActors.Domain.Runtimes;
 /// </summary>
 public static class ComposeHosts
 {
+    /// <summary>The label with the project that has created a network.</summary>
+    public const string OwnerLabel = "ipvland.compose";
+
+    /// <summary>Compose's label for the engine's network. Older versions refuse a wrong value, and print it.</summary>
+    public const string GuardLabel = "com.docker.compose.network";
+
+    public const string GuardText = "run ipvlanctl compose instead";
+
     private static readonly string Prefix = NetworkUsers.GetLabel("compose-");
 
     /// <summary>Returns the key of a host's label. A project's name has no dot.</summary>

@@ -10,14 +10,12 @@ namespace IpvlanActors.Ctl.Compose;
 /// <summary>Creates a project's bridge networks in the cluster, and the engine's networks that lead to them.</summary>
 internal sealed class ProjectNetworks(Session session, ComposeEngine engine, ServicePlacement placement)
 {
-    /// <summary>The label with the project that has created a network.</summary>
-    private const string OwnerLabel = "ipvland.compose";
+    private const string OwnerLabel = ComposeHosts.OwnerLabel;
 
     /// <summary>The label of the engine's network with the cluster network's ID.</summary>
     private const string IdLabel = "ipvland.network";
 
-    /// <summary>Older versions of Compose refuse a network without their label, and print this one.</summary>
-    private const string PlainUpGuard = "com.docker.compose.network=run ipvlanctl compose instead";
+    private const string PlainUpGuard = $"{ComposeHosts.GuardLabel}={ComposeHosts.GuardText}";
 
     private const int MaxAttempts = 50;
     private const int MaxRetryMilliseconds = 400;

@@ -40,7 +40,7 @@ public sealed partial class ComposeTests
         await Eventually.Holds(() => Dockers[1].RunCompose("exec -T web ping -c 1 -W 5 postgres"), 20, Hosts);
         await AssertNamesOfTheProject();
         var plain = await Assert.ThrowsAsync<LabException>(() => Dockers[1].RunCompose("up -d"));
-        Assert.Contains("run ipvlanctl compose instead", plain.Message, StringComparison.Ordinal);
+        Assert.True(plain.Message.Contains("run ipvlanctl compose instead", StringComparison.Ordinal), plain.Message);
 
         // After a prune, only the daemon stands between Compose 5 and a second copy.
         await Dockers[1].RunChecked("rm shop-db-1");

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
@@ -30,6 +31,31 @@ public sealed class ComposeHostsTests
 
         JoinEndpointCommand Join(string name) =>
             new("net", host.Container(name), name, null, null, "eth0") { Names = new() { Container = name } };
+    }
+
+    [Theory]
+    [InlineData(ComposeHosts.OwnerLabel, "run ipvlanctl compose instead")]
+    [InlineData("team", null)]
+    public async Task Auto_created_network_of_a_project_has_the_label_that_stops_plain_Compose(
+        string label,
+        string? guard
+    )
+    {
+        await using var host = new TestHost();
+        var node = await host.Start();
+        var id = await node.Create("net", "10.9.0.0/24", ("parent", "eth0"));
+        var spec = node.View.Networks[id].Spec!;
+
+        var request = DockerDecider.BuildCreateRequest(
+            id,
+            spec with
+            {
+                Labels = spec.Labels.Add(label, "shop"),
+            },
+            "ipvland"
+        );
+
+        Assert.Equal(guard, request.GetLabel("com.docker.compose.network"));
     }
 
     [Fact]

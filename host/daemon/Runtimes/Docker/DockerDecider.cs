@@ -131,7 +131,10 @@ internal sealed partial class DockerDecider(DockerFacts facts, DockerSnapshot do
                     new() { ["network"] = spec.Name }
                 ),
             Options = new() { ["network"] = spec.Name },
-            Labels = new() { [MirrorLabel] = id.Value },
+            // 'ipvlanctl compose' creates the same network, and either can be first.
+            Labels = spec.Labels.ContainsKey(ComposeHosts.OwnerLabel)
+                ? new() { [MirrorLabel] = id.Value, [ComposeHosts.GuardLabel] = ComposeHosts.GuardText }
+                : new() { [MirrorLabel] = id.Value },
         };
 
     /// <summary>Returns the mappings with a fixed host port. Only the journal knew the chosen ones.</summary>
