@@ -33,7 +33,8 @@ internal static class DockerChecks
         select CheckResult.Warning(
             $"container {endpoint.Names.GetDisplayName(endpoint.Name)} has the temporary MAC address "
                 + $"{endpoint.Spec.Mac}, because ipvland could not tell which container was starting",
-            "Give it a fixed MAC address, or restart it alone to get its usual one."
+            "Give it a fixed MAC address, or restart it alone to get its usual one. Then restart any container that "
+                + "shares its network."
         );
 
     public static IEnumerable<HealthCondition> CheckPublishedPorts(HostView view) =>

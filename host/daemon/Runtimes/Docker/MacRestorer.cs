@@ -23,15 +23,26 @@ internal sealed class MacRestorer(
     /// <summary>Covers the rest of dockerd's start, and a container's stop timeout.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 
+    /// <summary>
+    /// A container counts as stopped for a moment during a restart. This delay keeps that moment away from a prune that
+    /// systemd runs as soon as dockerd is ready.
+    /// </summary>
+    private static readonly TimeSpan BootJobDelay = TimeSpan.FromSeconds(5);
+
     public Job Job => new("restoring the MAC addresses of Docker's containers", Run);
 
     private async Task Run(CancellationToken stop)
     {
-        await foreach (var id in starting.UnknownAtStartup.ReadAllAsync(stop))
+        while (await starting.UnknownAtStartup.WaitToReadAsync(stop))
         {
-            await models.WaitUntil(() => Find(id) is not { Names.ContainerId: "" }, Timeout).WaitAsync(stop);
-            if (Find(id) is { Names.ContainerId.Length: > 0 } endpoint && HasLostAddress(endpoint))
-                await Restart(endpoint).WaitAsync(stop);
+            Task? bootJobs = null;
+            while (starting.UnknownAtStartup.TryRead(out var id))
+            {
+                await models.WaitUntil(() => Find(id) is not { Names.ContainerId: "" }, Timeout).WaitAsync(stop);
+                await (bootJobs ??= Task.Delay(BootJobDelay, stop));
+                if (Find(id) is { Names.ContainerId.Length: > 0 } endpoint && HasLostAddress(endpoint))
+                    await Restart(endpoint).WaitAsync(stop);
+            }
         }
     }
 
