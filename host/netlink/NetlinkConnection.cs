@@ -125,7 +125,7 @@ internal sealed class NetlinkConnection : IDisposable
                 _sysctls.EnableSlaac(link, slaac);
             if (slave.IgnoresPrefixes)
                 _sysctls.DisableAutoconf(link);
-            // A link that is not the container's way out in IPv4 must not become it in IPv6.
+            // A link without an IPv4 default route must not get an IPv6 default route either.
             if (slave.KeepsIpv6)
                 _sysctls.SetDefaultRouter(link, isAccepted: slave.Routes.Any(r => r.IsDefault));
             else if (hasIpv6 != slave.HasIpv6)

@@ -120,9 +120,6 @@ internal class DockerApi(string socket, TimeSpan? timeout = null) : IDisposable
     public Task StartContainer(string id) =>
         Change($"start container {id}", HttpMethod.Post, $"/containers/{Uri.EscapeDataString(id)}/start");
 
-    public Task RestartContainer(string id) =>
-        Change($"restart container {id}", HttpMethod.Post, $"/containers/{Uri.EscapeDataString(id)}/restart");
-
     /// <summary>
     /// Subscribes to dockerd's events. Each line is one event, and the stream ends when dockerd stops.
     /// </summary>

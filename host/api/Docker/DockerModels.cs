@@ -152,10 +152,6 @@ internal sealed record DockerHostConfig(string NetworkMode, DockerRestartPolicy?
     public Dictionary<string, string>? Sysctls { get; init; }
 
     public List<string>? Dns { get; init; }
-
-    public string? PidMode { get; init; }
-
-    public string? IpcMode { get; init; }
 }
 
 /// <param name="HostPort">A port, a range, or empty for any port.</param>

@@ -114,7 +114,7 @@ public sealed class ClosedNetworkDnsTests : IAsyncLifetime
     }
 
     [DnsCaptureFact(Dockerd.Program, Dockerd.Client, Dockerd.Containerd)]
-    public async Task Podman_container_uses_the_hosts_resolver_unless_it_has_its_own_server_or_no_way_out()
+    public async Task Podman_container_uses_the_hosts_resolver_unless_it_has_its_own_server_or_no_default_route()
     {
         const string Lookup = "alpine busybox timeout 3 busybox nslookup -type=a";
         await Start("");

@@ -28,7 +28,7 @@ internal sealed partial class ScheduleRun
         );
         Log($"{host.Name} asks for the MAC address of {holder}: {Describe(result)}");
         if (result.ExitCode == Support.Ctl.Success)
-            Report(new("I1", $"{host.Name} gave out the MAC address {mac} of {holder}"));
+            Report(new("I1", $"{host.Name} assigned the MAC address {mac} of {holder}"));
         await DeleteNamespace(host, container);
     }
 }

@@ -53,22 +53,9 @@ public sealed class MacvlanDockerTests(DockerHostFixture fixture) : DockerHostTe
         );
         Assert.Equal(before, await GetMacs());
 
-        // Nothing tells this one from job, so both are restarted with the leases of their own addresses.
-        await Docker.RunChecked($"run -d --name twin --network lan --restart always {Shell}");
-        var twin = await Docker.GetMac("twin");
         await Docker.Stop();
         await Docker.Start();
-        Assert.Equal(before[..2], await Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("dns")));
-        await Eventually.Holds(
-            async () =>
-            {
-                Assert.Equal(before, await GetMacs());
-                Assert.Equal(twin, await Docker.GetMac("twin"));
-                Assert.Matches($"{twin} 192.168.1.1[0-9]+ twin ", server.Leases);
-            },
-            30,
-            Host
-        );
+        Assert.Equal(before, await GetMacs());
 
         Task<string[]> GetMacs() => Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("dns"), Docker.GetMac("job"));
     }
@@ -143,31 +130,27 @@ public sealed class MacvlanDockerTests(DockerHostFixture fixture) : DockerHostTe
     }
 
     [DockerFact]
-    public async Task Containers_get_their_MAC_addresses_back_after_dockerd_restarts_unless_they_have_a_sidecar()
+    public async Task Unidentified_containers_get_their_own_MAC_addresses_back_when_they_start_alone()
     {
         await Docker.RunChecked($"network create -d ipvland --ipam-driver ipvland {Vlan} -o link=macvlan lan");
-        foreach (var name in new[] { "web", "db", "vpn", "proxy" })
-            await Docker.RunChecked($"run -d --name {name} --network lan --restart always {Shell}");
-        await Docker.RunChecked($"create --network container:vpn {Shell}");
-        await Docker.RunChecked($"create --network container:proxy {Shell}");
-        var before = await GetMacs("web db vpn proxy");
+        await Docker.RunChecked($"run -d --name web --network lan --restart always {Shell}");
+        await Docker.RunChecked($"run -d --name db --network lan --restart always {Shell}");
+        var before = await Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("db"));
 
         await Docker.Stop();
         await Docker.Start();
-
-        await Eventually.Holds(async () => Assert.Equal(before[..2], await GetMacs("web db")), 30, Host);
-        Assert.Contains(await GetMacs("vpn proxy"), mac => mac.StartsWith("6a:", StringComparison.Ordinal));
+        Assert.Contains(await Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("db")), mac =>
+            mac.StartsWith("6a:", StringComparison.Ordinal)
+        );
         await Eventually.Holds(
-            async () =>
-                Assert.Matches("container (vpn|proxy) has the temporary MAC", (await Host.Ctl.Run("doctor")).Out),
+            async () => Assert.Matches("container (web|db) has the temporary MAC", (await Host.Ctl.Run("doctor")).Out),
             20,
             Host
         );
-        await Docker.RunChecked("restart vpn");
-        await Docker.RunChecked("restart proxy");
-        Assert.Equal(before, await GetMacs("web db vpn proxy"));
 
-        Task<string[]> GetMacs(string names) => Task.WhenAll(names.Split(' ').Select(Docker.GetMac));
+        await Docker.RunChecked("restart web");
+        await Docker.RunChecked("restart db");
+        Assert.Equal(before, await Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("db")));
     }
 
     [DockerFact]

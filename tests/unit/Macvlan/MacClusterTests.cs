@@ -12,7 +12,7 @@ public sealed class MacClusterTests : MergeScenario
     private const string Marker = "02:00:5e:00:53:03";
 
     [Fact]
-    public async Task Started_host_refuses_an_address_that_was_taken_meanwhile_and_a_removed_one_is_free()
+    public async Task Restarted_host_refuses_an_address_in_use_and_a_removal_or_forget_frees_it()
     {
         foreach (var host in new[] { H1, H2 })
         {

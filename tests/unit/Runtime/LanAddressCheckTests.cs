@@ -170,7 +170,7 @@ public sealed class LanAddressCheckTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Conflict_that_appears_later_is_reported_until_it_ends_but_a_second_port_is_none()
+    public async Task Later_conflict_is_reported_until_it_ends_and_a_reply_from_a_second_port_is_ignored()
     {
         var secondPort = $"02:00:00:00:00:{_host.Kernel.AddLink("eth1"):x2}";
         var network = await _node.Create("lan", "10.1.0.0/24", ("parent", "eth0"), ("host_access", "true"));

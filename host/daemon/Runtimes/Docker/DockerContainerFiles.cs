@@ -60,18 +60,6 @@ internal sealed class DockerContainerFiles(string cache)
             && container.AwaitsRestart(ReadHostConfig(directory).RestartPolicy)
         select new StartingContainer(Path.GetFileName(directory), container.Name?.TrimStart('/') ?? "");
 
-    /// <summary>Returns whether another container uses one of this container's namespaces.</summary>
-    public bool IsShared(StartingContainer container) =>
-        Directory
-            .EnumerateDirectories(GetDirectory())
-            .Where(directory => File.Exists(Path.Combine(directory, ConfigFile)))
-            .Select(ReadHostConfig)
-            .SelectMany(config => new[] { config.NetworkMode, config.PidMode, config.IpcMode })
-            .Any(mode =>
-                mode?.Split(':') is ["container", var owner]
-                && (owner == container.Name || container.Id.StartsWith(owner, StringComparison.Ordinal))
-            );
-
     private static DockerHostConfig ReadHostConfig(string directory) =>
         Read(Path.Combine(directory, "hostconfig.json"), StoredJson.Default.DockerHostConfig);
 

@@ -88,8 +88,6 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
             var listing = jobs.Own(new DockerApi(settings.Api, DeferredNetworks.RequestTimeout));
             deferred = new(commands, models, listing, name, log);
             starting = new(listing, files, log);
-            var restarts = jobs.Own(new DockerApi(settings.Api, MacRestorer.Timeout));
-            jobs.Start(new MacRestorer(starting, files, models, restarts, log).Job);
             jobs.Start(names.Job);
             jobs.Start(reconciler.Job);
         }

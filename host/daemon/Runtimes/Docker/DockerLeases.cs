@@ -53,9 +53,6 @@ internal sealed class DockerLeases(StartingContainers? starting)
             );
     }
 
-    /// <inheritdoc cref="StartingContainers.OnUnknown"/>
-    public void OnUnknown(EndpointId endpoint) => starting?.OnUnknown(endpoint);
-
     public static string? ReadName(CreateEndpointCall call) =>
         call.Options?.GetValueOrDefault(NameKey).ToString() switch
         {

@@ -340,8 +340,7 @@ internal sealed class NetworkDriver(
         var mac = given ?? (call.Options?.GetValueOrDefault(MacKey).ToString() is { Length: > 0 } text ? text : null);
         if (usesDhcp)
             DockerLeases.CheckOptions(call);
-        var derivesMac = mac is null && state.Spec.HasOwnMacs;
-        var (identity, hostName) = await Identify(call, state, derivesMac);
+        var (identity, hostName) = await Identify(call, state, derivesMac: mac is null && state.Spec.HasOwnMacs);
         var command = new CreateEndpointCommand(
             network.Value,
             ToEndpointId(call.EndpointID),
@@ -373,8 +372,6 @@ internal sealed class NetworkDriver(
 
         // dockerd rejects a response that repeats a value from its request.
         var endpoint = reply.Match(created => created.Endpoint, refused => throw new RefusedException(refused));
-        if (derivesMac && identity is null)
-            leases.OnUnknown(endpoint.Endpoint);
         var chosen = endpoint.GetMac(state.Spec);
         var link = given is null && chosen is not null ? new JsonObject { ["MacAddress"] = chosen } : [];
         foreach (var address in endpoint.Addresses.Where(a => usesDhcp && (a.Address.IsV4 || command.Ip6 is null)))

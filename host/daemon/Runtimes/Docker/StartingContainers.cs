@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json;
-using System.Threading.Channels;
 using IpvlanActors.Api.Docker;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;
@@ -23,16 +22,11 @@ internal sealed class StartingContainers(DockerApi api, DockerContainerFiles fil
     /// <summary>The inspections that outlasted an earlier call, by container ID.</summary>
     private readonly ConcurrentDictionary<string, Task> _blocked = [];
 
-    private readonly Channel<EndpointId> _unknown = Channel.CreateUnbounded<EndpointId>();
-
     /// <summary>Completes when dockerd has started its containers and serves its API.</summary>
     private volatile Task _startup = Task.CompletedTask;
 
     /// <summary>How long an idle dockerd may take to respond to a request that waits for no lock.</summary>
     public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(1);
-
-    /// <summary>The endpoints that a starting dockerd has created for unknown containers.</summary>
-    public ChannelReader<EndpointId> UnknownAtStartup => _unknown.Reader;
 
     /// <summary>Reports that a new dockerd process has loaded the plugin.</summary>
     public void OnActivated() => _startup = WaitForApi();
@@ -75,14 +69,7 @@ internal sealed class StartingContainers(DockerApi api, DockerContainerFiles fil
         }
     }
 
-    /// <summary>Reports that an endpoint was created for an unknown container.</summary>
-    public void OnUnknown(EndpointId endpoint)
-    {
-        if (!_startup.IsCompleted)
-            _unknown.Writer.TryWrite(endpoint);
-    }
-
-    /// <summary>Returns the name of a selected container that dockerd is starting, or null if there is none.</summary>
+    /// <summary>Returns the name of a starting container that matches the filter, or null.</summary>
     /// <remarks>The current call may be for another container that starts at the same time.</remarks>
     public async Task<string?> FindStarting(Func<string, bool> select)
     {
