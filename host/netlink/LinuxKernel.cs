@@ -23,7 +23,7 @@ namespace IpvlanActors.Netlink;
 
 /// <summary>
 /// Accesses the kernel through rtnetlink. The host namespace is that of the constructing thread. Not thread-safe: use
-/// several instances to overlap link deletions, which wait for RCU, with other work.
+/// several instances to overlap slow work, such as scans and deletions.
 /// </summary>
 public sealed class LinuxKernel : IKernel
 {

@@ -11,7 +11,7 @@ namespace IpvlanActors.Netlink;
 internal sealed class NetlinkConnection : IDisposable
 {
     /// <summary>The socket buffer limit, enough for a large burst of error replies. Nothing is preallocated.</summary>
-    private const int ReceiveBuffer = 16 * 1024 * 1024;
+    public const int ReceiveBuffer = 16 * 1024 * 1024;
 
     private readonly NetworkNamespace _host;
     private readonly NamespaceThread _thread;

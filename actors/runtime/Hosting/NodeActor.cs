@@ -79,10 +79,7 @@ public sealed record StartNode;
 /// </summary>
 public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedActor
 {
-    /// <summary>
-    /// Link deletions wait for a kernel grace period, so concurrency helps: 100/s with 4 workers, 172 to 193/s with 8.
-    /// Using 12 gives 246/s, but slows one deletion from 20 to 24 ms, and connecting a container from 4 to 6 ms.
-    /// </summary>
+    /// <summary>These workers also run scans and probes, and a deletion should seldom queue behind one.</summary>
     private const int DeleteWorkerCount = 8;
     private const string NetlinkDispatcher = "ipvland.netlink-dispatcher";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);

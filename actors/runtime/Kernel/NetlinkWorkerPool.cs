@@ -1,8 +1,8 @@
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// Dispatches requests to the netlink workers: one for fast requests and several for link deletions. Each
-/// deletion waits about 18 ms for RCU, so deletions run concurrently and do not delay other requests.
+/// Dispatches requests to the netlink workers: one for fast requests, and several for link deletions and scans,
+/// which therefore do not delay a join.
 /// </summary>
 public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IActorRef> deleteWorkers)
 {

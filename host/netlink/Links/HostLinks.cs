@@ -96,7 +96,7 @@ internal sealed class HostLinks(NetlinkConnection connection, ParentModeGuard gu
 
     /// <summary>
     /// Deletes links that have the expected alias. A VLAN that another program uses only loses the alias, so that
-    /// ipvland no longer owns it. A batch costs little more than one deletion.
+    /// ipvland no longer owns it.
     /// </summary>
     public void Delete(ReadOnlySpan<KernelOp> ops, Span<KernelFault?> results)
     {
@@ -111,7 +111,8 @@ internal sealed class HostLinks(NetlinkConnection connection, ParentModeGuard gu
         }
 
         var shared = FindSharedVlans([.. owned.Select(o => o.Link).Where(l => l.Kind == "vlan")]);
-        var removal = new LinkRemoval(connection.Host);
+        using var socket = connection.OpenInHost(NetlinkConnection.ReceiveBuffer);
+        var removal = new LinkRemoval(socket);
         foreach (var (slot, link) in owned)
         {
             if (shared.Contains(link.Index))

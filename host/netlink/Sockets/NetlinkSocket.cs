@@ -34,6 +34,9 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
 
     private const int MaxDumpAttempts = 20;
 
+    /// <summary>Limits the threads of <see cref="ExecuteUntilNotified"/> that are blocked in the kernel.</summary>
+    private static readonly SemaphoreSlim Senders = new(128);
+
     private static readonly Lock ClosingLock = new();
     private static Task _closing = Task.CompletedTask;
 
@@ -118,6 +121,43 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
                 return new(sendErrno);
             var results = new NetlinkFailure?[1];
             return ReceiveAcks(_sequence, results, buffer) is var errno and not 0 ? OnReplyLost(errno) : results[0];
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+    }
+
+    /// <summary>
+    /// Sends a request from a new thread, and returns once a notification shows its effect, although the system call
+    /// may still be blocked. The socket must be in the notification's group.
+    /// </summary>
+    public NetlinkFailure? ExecuteUntilNotified(Request request, Func<NetlinkMessage, bool> isEffect)
+    {
+        var buffer = ArrayPool<byte>.Shared.Rent(BufferLength);
+        try
+        {
+            var writer = new NetlinkWriter(buffer);
+            request(ref writer, ++_sequence);
+            var sender = SendInBackground(writer.Written.ToArray());
+            while (true)
+            {
+                // The timeout starts only after the system call, which may wait long for the RTNL lock.
+                var isSending = sender.IsAlive;
+                var length = Receive(buffer);
+                if (length == -Errno.EAGAIN && isSending)
+                    continue;
+                if (length < 0)
+                    return OnReplyLost(-length);
+                var reader = new NetlinkReader(buffer.AsSpan(0, length));
+                while (reader.Next(out var message))
+                {
+                    if (isEffect(message))
+                        return null;
+                    if (message.Sequence == _sequence && message.TryReadError(out var errno, out var text))
+                        return new(errno, text);
+                }
+            }
         }
         finally
         {
@@ -309,6 +349,25 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
         }
 
         return null;
+    }
+
+    /// <summary>Keeps the socket open until the system call returns. A failure shows as a lost reply.</summary>
+    private Thread SendInBackground(byte[] request)
+    {
+        var isReferenced = false;
+        DangerousAddRef(ref isReferenced);
+        Senders.Wait();
+        var thread = new Thread(() =>
+        {
+            Send(request);
+            DangerousRelease();
+            Senders.Release();
+        })
+        {
+            IsBackground = true,
+        };
+        thread.UnsafeStart();
+        return thread;
     }
 
     private unsafe int Send(ReadOnlySpan<byte> bytes)

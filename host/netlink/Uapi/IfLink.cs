@@ -17,6 +17,7 @@ internal static class IfLink
     public const ushort IFLA_NET_NS_FD = 28;
     public const ushort IFLA_EXT_MASK = 29;
     public const ushort IFLA_LINK_NETNSID = 37;
+    public const ushort IFLA_NEW_NETNSID = 45;
     public const ushort IFLA_TARGET_NETNSID = 46;
     public const ushort IFLA_PROP_LIST = 52;
     public const ushort IFLA_ALT_IFNAME = 53;

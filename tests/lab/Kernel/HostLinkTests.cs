@@ -124,18 +124,24 @@ public sealed class HostLinkTests : IDisposable
     }
 
     [KernelFact]
+    public void Deletion_that_the_kernel_refuses_returns_its_error()
+    {
+        _host.Ip($"link set lo alias {Alias}");
+        Assert.Equal(Errno.EOPNOTSUPP, _host.Apply(new DeleteLink(LinkName.Parse("lo"), Alias))!.Errno);
+    }
+
+    [KernelFact(Needs.Dummy)]
     public void Batch_delete_removes_only_links_with_a_matching_alias()
     {
-        for (var i = 0; i < 8; i++)
+        foreach (var count in (int[])[8, 40]) // one at a time, and as a group
         {
-            _host.Ip($"link add v{i} type veth peer name w{i}");
-            _host.Ip($"link set v{i} alias {Alias}");
+            var names = Enumerable.Range(0, count).Select(i => LinkName.Parse($"d{count}-{i}")).ToList();
+            _host.ApplyChecked([.. names.Select(name => new CreateDummy(name, Alias))]);
+            var faults = _host.Kernel.Apply([.. names.Select((n, i) => new DeleteLink(n, i == 3 ? "wrong" : Alias))]);
+            Assert.Equal([3], Enumerable.Range(0, count).Where(i => faults[i] is not null));
         }
 
-        var ops = Enumerable.Range(0, 8).Select(i => new DeleteLink(LinkName.Parse($"v{i}"), i == 3 ? "wrong" : Alias));
-        var faults = _host.Kernel.Apply([.. ops]);
-        Assert.Equal([3], Enumerable.Range(0, 8).Where(i => faults[i] is not null));
-        Assert.Equal(["eth0", "peer0", "v3", "w3"], _host.GetLinkNames());
+        Assert.Equal(["d40-3", "d8-3", "eth0", "peer0"], _host.GetLinkNames());
         Assert.Equal("default", _host.Link("eth0").GetProperty("group").GetString());
     }
 }

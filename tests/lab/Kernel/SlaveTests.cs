@@ -314,6 +314,23 @@ public sealed class SlaveTests : IDisposable
         Assert.Equal(FaultClass.NotFound, _host.Apply(new UnplugSlave(slave.Network, slave.Endpoint, web))!.Class);
     }
 
+    /// <summary>One batch leaves no time between the operations, in which the kernel could finish a deletion.</summary>
+    [KernelFact(Needs.Ipvlan)]
+    public void Parent_name_and_addresses_are_free_as_soon_as_a_deletion_returns()
+    {
+        var web = _host.AddSandbox("web");
+        var ipvlan = KernelHost.Slave('b', web, V4, V6);
+        var macvlan = ipvlan with
+        {
+            Type = new LinkType.Macvlan(MacvlanMode.Bridge),
+            Spec = new() { Mac = "02:00:5e:00:53:02" },
+        };
+        var unplug = new UnplugSlave(ipvlan.Network, ipvlan.Endpoint, web);
+        Slave[] sequence = [ipvlan, ipvlan, macvlan, macvlan, ipvlan];
+        _host.ApplyChecked([.. sequence.SelectMany(slave => new KernelOp[] { new PlugSlave(slave), unplug })]);
+        Assert.Empty(_host.GetLinkNames(web));
+    }
+
     [KernelFact(Needs.Ipvlan)]
     public void Batch_deletion_of_slaves_keeps_the_other_links_of_the_container()
     {

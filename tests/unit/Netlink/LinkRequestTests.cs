@@ -2,6 +2,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.Links;
+using IpvlanActors.Netlink.Wire;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Netlink;
@@ -133,6 +134,22 @@ public class LinkRequestTests
             ),
             Hex.Encode((ref w, s) => LinkRequests.DeleteGroup(ref w, s, 42))
         );
+    }
+
+    [Theory]
+    [InlineData(true, "20000000 1100 0000 00000000 00000000 00 00 0100 05000000 00000000 00000000")]
+    [InlineData(false, "20000000 1100 0000 00000000 00000000 00 00 0100 06000000 00000000 00000000 # another link")]
+    [InlineData(false, "20000000 1000 0000 00000000 00000000 00 00 0100 05000000 00000000 00000000 # set down")]
+    [InlineData(false, "20000000 1100 0000 00000000 00000000 07 00 0100 05000000 00000000 00000000 # left a bridge")]
+    [InlineData(
+        false,
+        "28000000 1100 0000 00000000 00000000 00 00 0100 05000000 00000000 00000000 0800 2d00 01000000 # moved"
+    )]
+    public void Only_the_notification_of_its_deletion_ends_a_link_removal(bool ends, string notification)
+    {
+        var reader = new NetlinkReader(Hex.Bytes(notification));
+        Assert.True(reader.Next(out var message));
+        Assert.Equal(ends, LinkRemoval.IsDeletionOf(message, 5));
     }
 
     [Fact]
