@@ -108,6 +108,9 @@ public sealed record RowFilter
     /// <summary>Byte sequences of which the payload must contain one.</summary>
     public IReadOnlyList<byte[]> AnyOf { get; init; } = [];
 
+    /// <summary>The persistence IDs whose rows need none of <see cref="AnyOf"/>.</summary>
+    public IReadOnlyList<string> OrIds { get; init; } = [];
+
     /// <summary>Rows from before this time get only their position, persistence ID, time and manifest.</summary>
     public long DetailsFromTicks { get; init; } = long.MinValue;
 

@@ -5,6 +5,9 @@ public sealed record EventSearch(TimeRange Range)
 {
     public const int MaxLimit = 500;
 
+    /// <summary>The most endpoint IDs that the database compares with each row.</summary>
+    public const int MaxScannedEndpoints = 8;
+
     /// <summary>Whether to search the registry's streams instead of the host's own.</summary>
     public bool IsRegistry { get; init; }
 

@@ -23,9 +23,10 @@ public interface IHistory : IDisposable
     Task<ImmutableArray<RecordedEvent>> ReadAfter(long ordering, int max);
 
     /// <summary>
-    /// Returns the first position after <c>ordering</c> whose event may be in the range, or else the last position.
+    /// Returns the first position after <c>ordering</c> whose event may be in the range and concern one of the
+    /// endpoints, or else the last position. Without endpoints, any event of the range matches.
     /// </summary>
-    Task<long> FindPosition(long ordering, TimeRange range);
+    Task<long> FindPosition(long ordering, TimeRange range, ImmutableHashSet<EndpointId> endpoints);
 
     /// <summary>Searches the whole journal for current and former endpoints.</summary>
     Task<EndpointMatches> FindEndpoints(EndpointSearch search, CancellationToken cancellationToken);

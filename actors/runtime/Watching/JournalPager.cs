@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.History;
+
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>A page of journal events.</summary>
@@ -11,17 +13,32 @@ internal sealed record Page(Cursor From, ImmutableArray<RecordedEvent> Events, b
 
 internal static class JournalPager
 {
+    /// <summary>An endpoint's events are few and far apart, so a full page would decode mostly other events.</summary>
+    private const int EndpointPageSize = 50;
+
     /// <summary>
     /// Reads the events after a cursor. An unknown cursor yields an empty page at the end of the journal.
     /// <see cref="Cursor.Beginning"/> starts at the cut, unless the command includes the retained events. Events
-    /// outside its time range may be omitted.
+    /// outside its time range, or of other endpoints, may be omitted.
     /// </summary>
     /// <param name="fromNow">Whether to start after the latest event instead.</param>
-    public static async Task<Page> ReadPage(IHistory history, Cursor from, bool fromNow, int max, WatchCommand command)
+    /// <param name="endpoints">The endpoints that the reader selects, or empty for all events.</param>
+    public static async Task<Page> ReadPage(
+        IHistory history,
+        Cursor from,
+        bool fromNow,
+        int max,
+        WatchCommand command,
+        ImmutableHashSet<EndpointId> endpoints
+    )
     {
         if (fromNow)
             return new(await history.GetLastCursor(), [], Reset: false, HasMore: false);
         var (cut, range) = (await history.GetCut(), command.Range);
+        if (endpoints.Count > EventSearch.MaxScannedEndpoints)
+            endpoints = [];
+        else if (!endpoints.IsEmpty)
+            max = Math.Min(max, EndpointPageSize);
         while (true)
         {
             var start = from == Cursor.Beginning && !command.IncludesRetained ? cut : from;
@@ -31,12 +48,23 @@ internal static class JournalPager
                 start.Fingerprint is null || start == cut
                     ? await ReadUnverified(history, start, max)
                     : await ReadVerified(history, start, max);
-            if (page.HasMore && !page.Events.Any(e => range.Contains(e.At)))
-                page = await SkipToRange(history, page, range, max);
+            if (page.HasMore && !page.Events.Any(Matches))
+                page = await SkipToMatch(page);
             var latest = await history.GetCut();
             if (latest == cut || latest.Ordering < start.Ordering)
                 return start.Ordering < cut.Ordering ? MarkRetained(page, cut.Ordering) : page;
             cut = latest; // compaction reached the cursor during the read
+        }
+
+        bool Matches(RecordedEvent e) =>
+            range.Contains(e.At) && (endpoints.IsEmpty || (e.Endpoint is { } id && endpoints.Contains(id)));
+
+        // SQLite finds the next match, so the events before it are not decoded.
+        async Task<Page> SkipToMatch(Page page)
+        {
+            var next = await history.FindPosition(page.Events[^1].Cursor.Ordering, range, endpoints);
+            var events = await history.ReadAfter(next - 1, max);
+            return page with { Events = events, HasMore = events.Length == max };
         }
     }
 
@@ -58,14 +86,6 @@ internal static class JournalPager
                 ),
             ],
         };
-
-    /// <summary>Replaces a page that is outside the range, without decoding the events that it skips.</summary>
-    private static async Task<Page> SkipToRange(IHistory history, Page page, TimeRange range, int max)
-    {
-        var next = await history.FindPosition(page.Events[^1].Cursor.Ordering, range);
-        var events = await history.ReadAfter(next - 1, max);
-        return page with { Events = events, HasMore = events.Length == max };
-    }
 
     private static async Task<Page> ReadVerified(IHistory history, Cursor from, int max)
     {

@@ -7,7 +7,6 @@ internal sealed class PendingWatch
     private static readonly TimeSpan EndGracePeriod = TimeSpan.FromSeconds(1);
 
     private readonly NetworkId? _network;
-    private readonly EndpointId? _endpoint;
     private readonly List<JournalChange> _events = [];
     private ImmutableArray<StateChange> _state = [];
     private bool _stateReset;
@@ -23,14 +22,8 @@ internal sealed class PendingWatch
         StateMark? mark
     )
     {
-        (Command, ReplyTo, _network, _endpoint, Position, StateMark) = (
-            command,
-            replyTo,
-            network,
-            endpoint,
-            position,
-            mark
-        );
+        (Command, ReplyTo, _network, Position, StateMark) = (command, replyTo, network, position, mark);
+        Endpoints = endpoint is { } id ? [id] : command.RemovedEndpoints;
         FromNow = command.Events == WatchCommand.Now;
         Limit = Math.Clamp(command.Limit, 1, WatchCommand.MaxLimit);
     }
@@ -40,6 +33,9 @@ internal sealed class PendingWatch
     public IActorRef ReplyTo { get; }
 
     public int Limit { get; }
+
+    /// <summary>The endpoints that the watch is limited to, or empty if it has no such filter.</summary>
+    public ImmutableHashSet<EndpointId> Endpoints { get; }
 
     /// <summary>How long to wait for a change. The wait does not outlast the requested time range.</summary>
     public TimeSpan Wait => new[] { Command.Wait, WatchCommand.MaxWait, TimeToEnd }.Min();
@@ -183,9 +179,7 @@ internal sealed class PendingWatch
             };
 
     private bool MatchesEndpoint(EndpointId? endpoint) =>
-        Command.RemovedEndpoints.IsEmpty
-            ? _endpoint is null || endpoint == _endpoint
-            : endpoint is { } id && Command.RemovedEndpoints.Contains(id);
+        Endpoints.IsEmpty || (endpoint is { } id && Endpoints.Contains(id));
 
     private static string? CheckRange(WatchCommand command) =>
         command is { Range.IsBounded: true, Events: null }

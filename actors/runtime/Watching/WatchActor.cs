@@ -117,7 +117,7 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> openHistory) :
     {
         var writes = _writes;
         JournalPager
-            .ReadPage(_history, watch.Position!.Value, watch.FromNow, watch.Limit, watch.Command)
+            .ReadPage(_history, watch.Position!.Value, watch.FromNow, watch.Limit, watch.Command, watch.Endpoints)
             .PipeTo(Self, success: page => new PageRead(watch, page, writes), failure: e => new Failed([watch], e));
     }
 

@@ -49,16 +49,8 @@ internal sealed class HostHistory(string path) : IHistory
         return [.. records];
     }
 
-    public Task<long> FindPosition(long ordering, TimeRange range) =>
-        RunScan(() =>
-        {
-            using var journal = SqliteJournalView.Open(path);
-            return journal.FindPosition(
-                ordering,
-                range.Since?.UtcTicks - EventFinder.WriteTimeTolerance ?? long.MinValue,
-                range.Until?.UtcTicks + EventFinder.WriteTimeTolerance ?? long.MaxValue
-            );
-        });
+    public Task<long> FindPosition(long ordering, TimeRange range, ImmutableHashSet<EndpointId> endpoints) =>
+        RunScan(() => EventFinder.FindPosition(path, ordering, range, endpoints));
 
     public Task<EndpointMatches> FindEndpoints(EndpointSearch search, CancellationToken cancellationToken) =>
         RunScan(() => EndpointFinder.Find(path, search, cancellationToken));

@@ -33,9 +33,6 @@ public static class EventFinder
     /// <summary>Up to this many rows are checked one by one, instead of first searching the whole journal.</summary>
     private const int MaxUnindexedRows = 5_000;
 
-    /// <summary>The most endpoint IDs that SQLite compares with each row.</summary>
-    private const int MaxPatterns = 8;
-
     /// <summary>Ends a page that has few matches before its query times out.</summary>
     private static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(2);
 
@@ -52,11 +49,8 @@ public static class EventFinder
     public static FoundEvents Find(string path, EventSearch search, CancellationToken cancellationToken)
     {
         using var journal = SqliteJournalView.Open(path);
-        var filter = new RowFilter
+        var filter = CreateFilter(search.After, search.Range) with
         {
-            After = search.After,
-            FromTicks = search.Range.Since?.UtcTicks - WriteTimeTolerance ?? long.MinValue,
-            ToTicks = search.Range.Until?.UtcTicks + WriteTimeTolerance ?? long.MaxValue,
             Streams = search.IsRegistry ? RegistryStreams.All : null,
         };
         var streams = new EndpointStreams(journal, search.Endpoint);
@@ -71,6 +65,19 @@ public static class EventFinder
             CompactedUntil = GetCompactedUntil(journal, search.IsRegistry),
             RestoredAt = search.IsRegistry ? null : RestoreFinder.Find(journal, search.Range),
         };
+    }
+
+    /// <summary>Returns the first later position whose event may match, or else the last position.</summary>
+    /// <param name="endpoints">The endpoints of which the event must concern one, or empty for any event.</param>
+    public static long FindPosition(string path, long after, TimeRange range, IReadOnlyCollection<EndpointId> endpoints)
+    {
+        using var journal = SqliteJournalView.Open(path);
+        var filter = CreateFilter(after, range) with
+        {
+            AnyOf = GetPatterns(endpoints),
+            OrIds = [.. endpoints.Select(PersistenceIds.Endpoint)],
+        };
+        return journal.Scan(filter, CancellationToken.None).FirstOrDefault()?.Ordering ?? journal.End;
     }
 
     /// <summary>Selects from rows of the registry's streams that come from another store.</summary>
@@ -121,11 +128,7 @@ public static class EventFinder
         if (endpoints.Count == 0)
             return [];
         var wanted = endpoints.ToHashSet();
-        var addressFilter = filter with
-        {
-            Manifests = AddressManifests,
-            AnyOf = endpoints.Count > MaxPatterns ? [] : endpoints.ConvertAll(e => Convert.FromHexString(e.Value)),
-        };
+        var addressFilter = filter with { Manifests = AddressManifests, AnyOf = GetPatterns(endpoints) };
         return journal
             .Scan(addressFilter, cancellationToken)
             .Where(row => JournalReader.Read(row).Endpoint is { } id && wanted.Contains(id))
@@ -133,6 +136,19 @@ public static class EventFinder
             .Where(row => row.Ordering > filter.After)
             .OrderBy(row => row.Ordering);
     }
+
+    private static RowFilter CreateFilter(long after, TimeRange range) =>
+        new()
+        {
+            After = after,
+            FromTicks = range.Since?.UtcTicks - WriteTimeTolerance ?? long.MinValue,
+            ToTicks = range.Until?.UtcTicks + WriteTimeTolerance ?? long.MaxValue,
+        };
+
+    private static List<byte[]> GetPatterns(IReadOnlyCollection<EndpointId> endpoints) =>
+        endpoints.Count > EventSearch.MaxScannedEndpoints
+            ? []
+            : [.. endpoints.Select(e => Convert.FromHexString(e.Value))];
 
     private static DateTimeOffset? GetCompactedUntil(SqliteJournalView journal, bool isRegistry) =>
         (isRegistry ? journal.GetStreams(RegistryStreams.All).ReadCut() : journal.ReadCut()) is { } cut

@@ -46,8 +46,11 @@ internal static class SearchQueries
         List<string> conditions = [$"timestamp BETWEEN {Add(filter.FromTicks)} AND {Add(filter.ToTicks)}"];
         if (filter.Manifests.Count > 0)
             conditions.Add($"manifest IN ({string.Join(", ", filter.Manifests.Select(Add))})");
+        var alternatives = filter
+            .AnyOf.Select(bytes => $"instr(payload, {Add(bytes)})")
+            .Concat(filter.OrIds.Select(id => $"persistence_id = {Add(id)}"));
         if (filter.AnyOf.Count > 0)
-            conditions.Add($"({string.Join(" OR ", filter.AnyOf.Select(bytes => $"instr(payload, {Add(bytes)})"))})");
+            conditions.Add($"({string.Join(" OR ", alternatives)})");
         if (filter.Streams is { } streams)
         {
             conditions.Add(StreamTables.InStreams);

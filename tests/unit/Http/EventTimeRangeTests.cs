@@ -1,6 +1,7 @@
 using System.Net;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Sqlite;
@@ -11,7 +12,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Http;
 
-/// <summary>Tests <c>events --since</c> and <c>--until</c>.</summary>
+/// <summary>Tests <c>events --since</c> and <c>--until</c>, and how filters skip events.</summary>
 public sealed class EventTimeRangeTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -86,12 +87,39 @@ public sealed class EventTimeRangeTests
         var range = new WatchCommand { Range = new(start.AddHours(50), start.AddHours(52)) };
         using (var history = new HostHistory(journal.Path))
         {
-            var first = await JournalPager.ReadPage(history, Cursor.Beginning, fromNow: false, max: 3, range);
+            var first = await JournalPager.ReadPage(history, Cursor.Beginning, fromNow: false, max: 3, range, []);
             Assert.Equal([50, 51, 52], first.Events.Select(e => e.SequenceNr));
-            var next = await JournalPager.ReadPage(history, first.Events[^1].Cursor, fromNow: false, max: 3, range);
+            var next = await JournalPager.ReadPage(history, first.Events[^1].Cursor, fromNow: false, max: 3, range, []);
             Assert.Equal((100, false), (Assert.Single(next.Events).SequenceNr, next.HasMore));
         }
 
+        await SqliteDatabase.WhenClosed(journal.Path);
+    }
+
+    [Fact]
+    public async Task Pager_decodes_only_the_surroundings_of_an_endpoints_events()
+    {
+        var (endpoint, stream) = (SampleJournal.Endpoint(300), SampleJournal.EndpointStreamId(300));
+        var events = SampleJournal.CreateEvents(1000).ToList();
+        events.Insert(2000, (stream, new EndpointRemoved(SampleJournal.At)));
+        using var journal = new JournalFile(events);
+        var read = new List<RecordedEvent>();
+        using (var history = new HostHistory(journal.Path))
+        {
+            for (var hasMore = true; hasMore; )
+            {
+                var from = read.LastOrDefault()?.Cursor ?? Cursor.Beginning;
+                var page = await JournalPager.ReadPage(history, from, fromNow: false, max: 500, new(), [endpoint]);
+                read.AddRange(page.Events);
+                hasMore = page.HasMore;
+            }
+        }
+
+        Assert.Equal(
+            ["AddressAllocated", "EndpointCreated", "EndpointJoined", "EndpointRemoved"],
+            read.Where(e => e.Endpoint == endpoint).Select(e => e.Name)
+        );
+        Assert.Equal((101, events.Count), (read.Count, read[^1].Cursor.Ordering));
         await SqliteDatabase.WhenClosed(journal.Path);
     }
 }
