@@ -59,6 +59,8 @@ internal sealed class ApplyCommand
         var file = await SkipForeignNetworks(session, NetworkFile.Read(bytes, session.Get(_skipDriverless)));
         if (file.Errors.Count > 0)
             return Report(session, path, [.. file.Errors, .. await FindFurtherErrors(session, file)]);
+        foreach (var note in file.Notes)
+            session.WriteNote(note);
         if (file.Rules.Count == 0)
             return await ApplyNetworks(session, rollout, path, file, session.Get(_dryRun));
 

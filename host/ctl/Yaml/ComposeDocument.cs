@@ -9,6 +9,9 @@ internal sealed record ComposeDocument(int Line, Dictionary<string, YamlEntry> F
 {
     public const string CompleteKey = "complete";
 
+    private const string DescriptionNote =
+        "the cluster does not store a rule's description, so 'policy ls' and 'policy export' omit it. Keep the file.";
+
     /// <summary>Compose's top-level keys, and those for rules. Only the first three can affect networks.</summary>
     private static readonly string[] Keys =
     [
@@ -60,14 +63,16 @@ internal sealed record ComposeDocument(int Line, Dictionary<string, YamlEntry> F
         var byIsIgnored = entries.ToLookup(e => readsOnlyRules && IsForeign(e));
         var others = new YamlMapping(root.Line, [.. byIsIgnored[false].Where(e => !IsDenySection(e))]);
         var fields = values.ReadFields(new(root.Line, "the file", others), Keys);
-        return new(root.Line, fields, new RuleReader(errors).Read(entries))
+        var reader = new RuleReader(errors);
+        return new(root.Line, fields, reader.Read(entries))
         {
             IsComplete = values.ReadBoolean(fields.GetValueOrDefault(CompleteKey)) == true,
             Notes =
             [
                 .. from entry in byIsIgnored[true]
-                where entry.Key != "description"
+                where entry.Key != RuleReader.DescriptionKey
                 select $"line {entry.Line}: no rules are read from the key '{entry.Key}'.",
+                .. reader.HasDescriptions ? [DescriptionNote] : Array.Empty<string>(),
             ],
         };
     }

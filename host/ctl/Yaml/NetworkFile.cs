@@ -18,6 +18,8 @@ internal sealed record NetworkFile(
     /// <inheritdoc cref="ComposeDocument.Project"/>
     public string? RuleProject { get; init; }
 
+    public IReadOnlyList<string> Notes { get; init; } = [];
+
     /// <param name="skipsDriverless">Whether to skip the networks that name no driver.</param>
     public static NetworkFile Read(byte[] bytes, bool skipsDriverless = false)
     {
@@ -65,6 +67,7 @@ internal sealed record NetworkFile(
             IsCompose = isCompose,
             Rules = document.Rules ?? [],
             RuleProject = document.Project,
+            Notes = document.Notes,
         };
     }
 }

@@ -7,6 +7,9 @@ internal sealed class RuleReader(List<FileError> errors)
 {
     public const string Key = "allow";
 
+    /// <summary>A comment. The cluster splits a file's entries into rules, which several projects can share.</summary>
+    public const string DescriptionKey = "description";
+
     /// <summary>The key in a file that Compose reads too, because Compose rejects other top-level keys.</summary>
     private const string ExtensionKey = "x-allow";
 
@@ -20,6 +23,9 @@ internal sealed class RuleReader(List<FileError> errors)
 
     /// <summary>The length of the rules so far, with lists expanded.</summary>
     private long _length;
+
+    /// <summary>Whether a rule that was read has a description.</summary>
+    public bool HasDescriptions { get; private set; }
 
     /// <param name="topLevel">The file's top-level entries.</param>
     /// <returns>One rule per pair of selectors, or null if the file has no section for rules.</returns>
@@ -47,7 +53,8 @@ internal sealed class RuleReader(List<FileError> errors)
         }
 
         var known = errors.Count;
-        var fields = _values.ReadFields(entry, "from", "to", "ports", "as", "description");
+        var fields = _values.ReadFields(entry, "from", "to", "ports", "as", DescriptionKey);
+        HasDescriptions |= fields.ContainsKey(DescriptionKey);
         var (origins, targets, sources) = (ReadValues("from"), ReadValues("to"), ReadValues("as"));
         var ports = ReadValues("ports", "Name the ports, or remove the key to allow all traffic.");
         if (errors.Count > known)

@@ -128,6 +128,7 @@ public sealed partial class PolicyNodeTests
             """,
             result.Out
         );
+        Assert.Contains("does not store a rule's description", result.Error, StringComparison.Ordinal);
         Assert.Matches("does not open vault.*\n.*matches shop/db.*\n.*network typo does not exist", result.Error);
         Assert.Equal(result.Error, (await Apply("apply --dry-run", Compose)).Error);
 
