@@ -28,6 +28,12 @@ public sealed record ConfiguredLinks
 
     public bool Contains(EndpointId endpoint) => Links.ContainsKey(endpoint);
 
+    /// <summary>Returns whether the link was last given its present desired state.</summary>
+    public bool Matches(Slave slave) =>
+        Links.TryGetValue(slave.Endpoint, out var last)
+        && last.Mtu == slave.Mtu
+        && last.Routes.SequenceEqual(Entry.Create(slave).Routes);
+
     /// <summary>
     /// Records a link's configuration. The default routes that it displaces are forgotten, so that they are added again
     /// when it leaves.
@@ -57,15 +63,18 @@ public sealed record ConfiguredLinks
 
     /// <summary>Records the result of a scan of all containers, and forgets endpoints that are not joined.</summary>
     /// <param name="handled">The links that have no update left to apply.</param>
-    public ConfiguredLinks AfterScan(IEnumerable<Slave> handled, HostView view, ObservedKernel observed) =>
+    /// <param name="hostLinks">The host's links before the scan, or null if it covered only some containers.</param>
+    public ConfiguredLinks AfterScan(IEnumerable<Slave> handled, HostView view, IEnumerable<ObservedLink>? hostLinks) =>
         new()
         {
             Links = Links
                 .RemoveRange(Links.Keys.Where(e => view.Endpoints.GetValueOrDefault(e) is not { IsJoined: true }))
                 .SetItems(handled.Select(s => KeyValuePair.Create(s.Endpoint, Entry.Create(s)))),
-            ParentMtus = ImmutableDictionary<LinkName, int>.Empty.SetItems(
-                observed.Links.Select(l => KeyValuePair.Create(l.Name, l.Mtu))
-            ),
+            ParentMtus = hostLinks is null
+                ? ParentMtus
+                : ImmutableDictionary<LinkName, int>.Empty.SetItems(
+                    hostLinks.Select(l => KeyValuePair.Create(l.Name, l.Mtu))
+                ),
         };
 
     /// <summary>

@@ -40,13 +40,24 @@ public sealed record DesiredKernel(
     /// <summary>The state without any ipvland objects.</summary>
     public static DesiredKernel Empty { get; } = From(HostView.Empty, []);
 
-    public static DesiredKernel From(HostView view, IEnumerable<Route> peerRoutes, Fabric? fabric = null) =>
+    /// <param name="inodes">The container namespaces whose links to include, or null for all.</param>
+    public static DesiredKernel From(
+        HostView view,
+        IEnumerable<Route> peerRoutes,
+        Fabric? fabric = null,
+        IReadOnlySet<ulong>? inodes = null
+    ) =>
         new(
             GetParents(view),
             view.Networks.Where(n => n.Value.Parent is { Made: ParentKind.Given })
                 .GroupBy(n => n.Value.Parent!.Name, n => n.Key)
                 .ToImmutableSortedDictionary(g => g.Key, g => g.ToImmutableArray()),
-            [.. view.Endpoints.Values.Where(e => e.IsJoined).Select(e => GetSlave(e, view)).OfType<Slave>()],
+            [
+                .. view
+                    .Endpoints.Values.Where(e => e.IsJoined && IsIn(e, inodes))
+                    .Select(e => GetSlave(e, view))
+                    .OfType<Slave>(),
+            ],
             [
                 .. UnreachableRoutes(view, fabric),
                 .. view.Networks.Values.Where(n => HostEndpoint.IsJoined(n, view)).SelectMany(HostEndpoint.Routes),
@@ -57,7 +68,10 @@ public sealed record DesiredKernel(
             RuntimeLinks = [.. view.Endpoints.Values.Select(e => GetRuntimeLink(e, view)).OfType<RuntimeLink>()],
             EndpointsToRepair =
             [
-                .. view.Endpoints.Values.Where(e => IsAlwaysRepaired(e, view)).Select(e => e.Endpoint),
+                .. view
+                    .Endpoints.Values.Where(e => e.IsHandedOver || IsIn(e, inodes))
+                    .Where(e => IsAlwaysRepaired(e, view))
+                    .Select(e => e.Endpoint),
             ],
         };
 
@@ -169,7 +183,11 @@ public sealed record DesiredKernel(
             }
             : endpoint.Spec;
 
-    private static bool IsAlwaysRepaired(EndpointState endpoint, HostView view) =>
+    private static bool IsIn(EndpointState endpoint, IReadOnlySet<ulong>? inodes) =>
+        inodes is null || (endpoint.Sandbox is { } sandbox && (sandbox.IsHost || inodes.Contains(sandbox.Inode)));
+
+    /// <summary>Returns whether every run undoes changes to the endpoint's link.</summary>
+    public static bool IsAlwaysRepaired(EndpointState endpoint, HostView view) =>
         endpoint.Sandbox is { IsHost: true }
         || (
             view.Networks.GetValueOrDefault(endpoint.Network)?.Spec is { } spec

@@ -11,6 +11,9 @@ public sealed record SlaveDelta(Slave Slave, KernelOp? Op, ImmutableArray<string
     /// <summary>The operation that follows once all of the link's routes exist, or null.</summary>
     public LimitRoutes? Limit { get; private init; }
 
+    /// <summary>The differences as one text, which is empty if there are none.</summary>
+    public string Description => string.Join("; ", Differences);
+
     /// <param name="parentMtu">The MTU of the link's parent, or null if the parent is about to be created.</param>
     public static SlaveDelta Create(
         Slave slave,

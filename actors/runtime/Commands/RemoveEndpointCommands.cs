@@ -78,7 +78,11 @@ file static class Disconnection
             return HostEndpointRefusal(endpoint, context.Models);
         var reply = await context.AskEndpoint(createRequest(endpoint));
         if (endpoint.Sandbox is { } sandbox && NeedsDefaultRoute(endpoint, sandbox, context.Models.View.Current))
-            await context.Services.Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: true), ReconcileTimeout);
+        {
+            var request = new Reconcile(WithSandboxes: true) { Only = sandbox };
+            await context.Services.Reconciler.Ask<KernelReport>(request, ReconcileTimeout);
+        }
+
         return reply;
     }
 

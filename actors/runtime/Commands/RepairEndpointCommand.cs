@@ -33,7 +33,7 @@ public sealed record RepairEndpointCommand(string Endpoint) : AttachCommand<Endp
         if (endpoint.IsHandedOver && (await context.Kernel.Identify(endpoint.Sandbox!.Path)).Sandbox is null)
             return NamespaceGone(endpoint);
         var report = await context.Services.Reconciler.Ask<KernelReport>(
-            new Reconcile(WithSandboxes: true) { Repairs = [endpoint.Endpoint] },
+            new Reconcile(WithSandboxes: true) { Repairs = [endpoint.Endpoint], Only = endpoint.Sandbox },
             NetworkServices.KernelTimeout
         );
         var type = context.Models.GetSpec(endpoint.Network)?.LinkType;

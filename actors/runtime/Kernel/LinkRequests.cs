@@ -27,6 +27,9 @@ internal sealed class LinkRequests(
 
     public IEnumerable<IActorRef> Callers => _callers.Values;
 
+    /// <summary>The endpoints whose request is in progress.</summary>
+    public IEnumerable<EndpointId> Pending => _callers.Keys;
+
     /// <param name="isFresh">Whether the link cannot exist yet. Otherwise it is read first.</param>
     public void Create(PlugSlave plug, bool isFresh, IActorRef replyTo)
     {

@@ -7,6 +7,7 @@ namespace IpvlanActors.Runtime.Kernel;
 /// <summary>One reconciliation run: compares desired and observed state and applies the difference.</summary>
 /// <param name="peerRoutes">The routes to peers. Installed routes are kept until these are known.</param>
 /// <param name="repairs">Endpoints whose link must be restored even if it was changed inside the container.</param>
+/// <param name="scan">The scan that selects the containers to read, or null to read all.</param>
 internal sealed class ReconcileRun(
     NetlinkWorkerPool netlink,
     NodeContext node,
@@ -14,7 +15,8 @@ internal sealed class ReconcileRun(
     PeerRouteTable peerRoutes,
     LinkRequests links,
     ReconcilerSteps steps,
-    ImmutableHashSet<EndpointId> repairs
+    ImmutableHashSet<EndpointId> repairs,
+    ContainerScan? scan
 )
 {
     /// <summary>Endpoints whose links are being deleted, but that the journal still shows as connected.</summary>
@@ -39,7 +41,7 @@ internal sealed class ReconcileRun(
             node.ReadModels.Kernel.Current.Stale,
             node.View.Current
         );
-        var observed = await netlink.Observe(withSandboxes ? [.. GetSandboxesToScan(previous, destroyed)] : []);
+        var observed = await netlink.Observe(withSandboxes ? [.. GetSandboxesToRead(previous, destroyed)] : []);
         if (withSandboxes)
             stale ??= previous.Host.MustConfirm ? StaleEndpoints.Find(previous, observed.Sandboxes) : [];
         var plan = await Plan(observed, withSandboxes, stale ?? []);
@@ -99,7 +101,8 @@ internal sealed class ReconcileRun(
         var installed = observed.Routes.Where(r => r.Metric == Ownership.PeerMetric);
         var toLoans = await netlink.FindLoanRoutes(node.ReadModels.Routes.Current, observed);
         var toPeers = (peerRoutes.ActiveRoutes ?? installed).Concat(toLoans);
-        var desired = DesiredKernel.From(view, toPeers, node.Fabric);
+        var inodes = observed.Sandboxes.Select(s => s.Sandbox.Inode).ToHashSet();
+        var desired = DesiredKernel.From(view, toPeers, node.Fabric, inodes);
         var toBlocklessHosts = RemoteHostRoutes.SelectWithoutBlocks(
             node.ReadModels.Routes.Current.HostRoutes ?? RemoteHostRoutes.GetInstalled(observed),
             peerRoutes.All ?? installed,
@@ -204,6 +207,7 @@ internal sealed class ReconcileRun(
             expected,
             repairs,
             desired.EndpointsToRepair,
+            scan,
             view,
             observed
         );
@@ -228,19 +232,24 @@ internal sealed class ReconcileRun(
         var failed = report.Failed.RemoveRange(abandoned);
         var pending = failed.Select(f => f.Op).OfType<UpdateSlave>().Select(o => o.Slave.Endpoint).ToHashSet();
         var handled = delta.Slaves.Select(s => s.Slave).Where(s => !pending.Contains(s.Endpoint));
-        links.Configured = links.Configured.AfterScan(handled, view, report.Observed);
+        links.Configured = links.Configured.AfterScan(handled, view, scan is null ? report.Observed.Links : scan.Links);
 
         var repairFaults = report
             .Failed.Where(f => GetSlave(f.Op) is { } slave && repairs.Contains(slave.Endpoint))
             .ToImmutableDictionary(f => GetSlave(f.Op)!.Endpoint, f => f.Fault);
+        var read = report.Observed.Sandboxes.Select(s => s.Sandbox).ToHashSet();
+        var retained = report.Differences.Where(d =>
+            repairFaults.ContainsKey(d.Key)
+            || (view.Endpoints.GetValueOrDefault(d.Key) is { IsJoined: true } e && !read.Contains(e.Sandbox!))
+        );
         return report with
         {
             Failed = failed,
             RepairFaults = repairFaults,
             Differences = delta
                 .Slaves.Where(s => !s.Differences.IsEmpty)
-                .ToImmutableDictionary(s => s.Slave.Endpoint, s => string.Join("; ", s.Differences))
-                .SetItems(report.Differences.Where(d => repairFaults.ContainsKey(d.Key))),
+                .ToImmutableDictionary(s => s.Slave.Endpoint, s => s.Description)
+                .SetItems(retained),
         };
     }
 
@@ -291,17 +300,22 @@ internal sealed class ReconcileRun(
             .Where(p => p.Endpoint is { } endpoint && view.Endpoints.GetValueOrDefault(endpoint) is { IsJoined: true });
     }
 
-    /// <summary>
-    /// Returns the container namespaces that may hold our links. Skips a disconnected endpoint's namespace once it is
-    /// known to be destroyed: each search for it scans all of /proc, and the endpoint may exist for years.
-    /// </summary>
-    private static IEnumerable<Sandbox> GetSandboxesToScan(HostView view, ImmutableHashSet<Sandbox> destroyed) =>
-        view
-            .Endpoints.Values.Where(e =>
-                !e.IsHandedOver && e.Sandbox is { } sandbox && (e.IsJoined || !destroyed.Contains(sandbox))
-            )
-            .Select(e => e.Sandbox!)
+    /// <summary>Includes the containers that had a problem, because this run's report replaces the last.</summary>
+    private IEnumerable<Sandbox> GetSandboxesToRead(HostView view, ImmutableHashSet<Sandbox> destroyed)
+    {
+        var last = node.ReadModels.Kernel.Current;
+        var others = last
+            .Problems.Select(p => p.Endpoint)
+            .Concat(last.Failed.Select(f => GetSlave(f.Op)?.Endpoint))
+            .OfType<EndpointId>()
+            .Concat(repairs)
+            .Select(e => view.Endpoints.GetValueOrDefault(e)?.Sandbox?.Inode)
+            .ToHashSet();
+        return ContainerScan
+            .GetSandboxes(view, destroyed)
+            .Where(s => scan is null || scan.Suspects.Contains(s.Inode) || others.Contains(s.Inode))
             .Distinct();
+    }
 
     /// <summary>
     /// Returns the container namespaces known to be destroyed. A namespace is added once a scan fails to find it and no
@@ -315,10 +329,13 @@ internal sealed class ReconcileRun(
     )
     {
         var scanned = observed.Sandboxes.ToDictionary(s => s.Sandbox, s => s.Exists);
+        if (previous.IsEmpty && !scanned.ContainsValue(false))
+            return previous;
         var unclean = delta.Ops.OfType<UnplugSlave>().Select(o => o.Sandbox).ToHashSet();
         return
         [
-            .. GetSandboxesToScan(view, [])
+            .. ContainerScan
+                .GetSandboxes(view, [])
                 .Where(s =>
                     scanned.TryGetValue(s, out var exists) ? !exists && !unclean.Contains(s) : previous.Contains(s)
                 ),

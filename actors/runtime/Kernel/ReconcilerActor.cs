@@ -7,7 +7,8 @@ namespace IpvlanActors.Runtime.Kernel;
 /// </summary>
 /// <remarks>
 /// Runs and individual requests never overlap, because a run that read the kernel before a link was created would
-/// consider it missing. Requests wait for the current run, and a run waits for active requests.
+/// consider it missing. Requests wait for the current run, and a run waits for active requests. Reading many
+/// containers takes seconds, so a <see cref="ContainerScan"/>, which delays no request, first selects those to read.
 /// </remarks>
 public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithStash
 {
@@ -38,8 +39,10 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
     /// <summary>The number of route and network requests in progress.</summary>
     private int _activeRequests;
 
-    private List<(IActorRef ReplyTo, Reconcile Request)> _nextRunCallers = [];
-    private List<(IActorRef ReplyTo, Reconcile Request)> _currentRunCallers = [];
+    private List<Caller> _nextScanCallers = [];
+    private List<Caller> _currentScanCallers = [];
+    private List<Caller> _nextRunCallers = [];
+    private List<Caller> _currentRunCallers = [];
     private bool _isRunning;
 
     /// <summary>
@@ -95,8 +98,8 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
     /// </summary>
     protected override void PostStop()
     {
-        var runCallers = _currentRunCallers.Concat(_nextRunCallers).Select(c => c.ReplyTo);
-        foreach (var replyTo in _links.Callers.Concat(runCallers))
+        Caller[] runCallers = [.. _currentRunCallers, .. _nextRunCallers, .. _currentScanCallers, .. _nextScanCallers];
+        foreach (var replyTo in _links.Callers.Concat(runCallers.Select(c => c.ReplyTo)))
             FailureReplies.Tell(replyTo, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
     }
 
@@ -181,11 +184,15 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
                 break;
 
             case Reconcile reconcile:
-                _nextRunCallers.Add((Sender, reconcile));
-                RunIfRequested();
+                RequestRun(new(Sender, reconcile));
                 break;
             case RunRequested request:
-                _nextRunCallers.Add((ActorRefs.Nobody, new(request.WithSandboxes)));
+                RequestRun(new(ActorRefs.Nobody, new(request.WithSandboxes)));
+                break;
+            case ScanEnded ended:
+                _nextRunCallers.AddRange(_currentScanCallers.Select(c => c with { Scan = ended.Scan }));
+                _currentScanCallers = [];
+                ScanIfRequested();
                 RunIfRequested();
                 break;
             case StashDrained:
@@ -314,6 +321,34 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
         _retryDelay = _retryDelay * 2 < MaxRetryDelay ? _retryDelay * 2 : MaxRetryDelay;
     }
 
+    /// <summary>The first run reads all containers itself, because it must find orphans before any join.</summary>
+    private void RequestRun(Caller caller)
+    {
+        var needsScan =
+            caller.Request.WithSandboxes
+            && _node.View.Current.Endpoints.Count > ContainerScan.BatchSize
+            && _node.ReadModels.Kernel.Current is { IsScanComplete: true, Stale: not null };
+        if (!needsScan)
+            _nextRunCallers.Add(caller);
+        else if (caller.Request.Only is { } sandbox)
+            _nextRunCallers.Add(caller with { Scan = ContainerScan.Select(sandbox) });
+        else
+            _nextScanCallers.Add(caller);
+        ScanIfRequested();
+        RunIfRequested();
+    }
+
+    /// <summary>After a failed scan, the run reads all containers and reports the error.</summary>
+    private void ScanIfRequested()
+    {
+        if (_currentScanCallers.Count > 0 || _nextScanCallers.Count == 0)
+            return;
+        (_currentScanCallers, _nextScanCallers) = (_nextScanCallers, []);
+        ContainerScan
+            .Run(_node, _netlink, _steps, _links)
+            .PipeTo(Self, success: scan => new ScanEnded(scan), failure: _ => new ScanEnded(null));
+    }
+
     private void RunIfRequested()
     {
         if (_isRunning || _nextRunCallers.Count == 0 || _links.HasPending || _activeRequests > 0)
@@ -329,9 +364,10 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
         _desired = (view, _peerRoutes.Version);
 
         var repairs = _currentRunCallers.SelectMany(c => c.Request.Repairs).ToImmutableHashSet();
-        var run = new ReconcileRun(_netlink, _node, _log, _peerRoutes, _links, _steps, repairs);
-        run.Run(_currentRunCallers.Exists(c => c.Request.WithSandboxes), _backoff, Context.System.Scheduler)
-            .PipeTo(Self);
+        var scans = _currentRunCallers.Where(c => c.Request.WithSandboxes).Select(c => c.Scan).ToList();
+        var scan = scans.DefaultIfEmpty().Aggregate(ContainerScan.Merge);
+        var run = new ReconcileRun(_netlink, _node, _log, _peerRoutes, _links, _steps, repairs, scan);
+        run.Run(withSandboxes: scans.Count > 0, _backoff, Context.System.Scheduler).PipeTo(Self);
     }
 
     private void EndRun(KernelReport report, bool hasFailed)
@@ -346,13 +382,18 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
             Timers.StartSingleTimer("routes", new RunRequested(WithSandboxes: true), InitialRetryDelay);
         _node.Writers.Kernel.Current = report;
         Context.System.EventStream.Publish(report);
-        foreach (var (replyTo, _) in _currentRunCallers) // reply only after updating the read model
-            replyTo.Tell(report);
+        foreach (var caller in _currentRunCallers) // reply only after updating the read model
+            caller.ReplyTo.Tell(report);
         _currentRunCallers = [];
         _requestsFirst = true;
         Stash.UnstashAll(); // prepends to the mailbox, so these precede StashDrained
         Self.Tell(new StashDrained());
     }
+
+    /// <param name="Scan">A scan that started after the request, or null.</param>
+    private sealed record Caller(IActorRef ReplyTo, Reconcile Request, ContainerScan? Scan = null);
+
+    private sealed record ScanEnded(ContainerScan? Scan);
 
     private sealed record SyncCompleted(IActorRef ReplyTo, bool IsDone);
 

@@ -57,6 +57,9 @@ public sealed record Reconcile(bool WithSandboxes)
 {
     /// <summary>Endpoints whose link must be restored even if it was changed inside the container.</summary>
     public ImmutableArray<EndpointId> Repairs { get; init; } = [];
+
+    /// <summary>The one container that the caller cares about, so that it need not wait for a scan, or null.</summary>
+    public Sandbox? Only { get; init; }
 }
 
 /// <summary>

@@ -25,6 +25,16 @@ internal sealed class RuntimeLinkMonitor(NodeContext node, NetlinkWorkerPool net
     /// </summary>
     public bool AwaitsRoutes { get; private set; }
 
+    public bool IsScanDue => _lastScan is not { } last || Stopwatch.GetElapsedTime(last) >= ScanInterval;
+
+    /// <summary>Returns whether a periodic check has nothing to do for a link. Runs on a netlink worker.</summary>
+    public bool IsIntact(EndpointState endpoint, HostView view, ObservedKernel host, IKernel kernel) =>
+        DesiredKernel.GetRuntimeLink(endpoint, view) is { } link
+        && !DesiredKernel.IsAlwaysRepaired(endpoint, view)
+        && kernel.ResolveSandbox(endpoint.Sandbox!.Path).Sandbox is { } sandbox
+        && kernel.ObserveSandbox(sandbox).Slaves.FirstOrDefault(s => s.Link.Alias == link.Alias) is { } actual
+        && new LimitRoutes(link.Network, link.Endpoint, sandbox, GetRouteMtu(link, view, host)).For(actual) is null;
+
     /// <param name="links">The links that should exist.</param>
     /// <param name="repairs">The endpoints whose repair was requested.</param>
     /// <param name="repairable">The endpoints whose existing link is restored if it was changed.</param>
@@ -32,11 +42,12 @@ internal sealed class RuntimeLinkMonitor(NodeContext node, NetlinkWorkerPool net
         IEnumerable<RuntimeLink> links,
         ImmutableHashSet<EndpointId> repairs,
         ImmutableHashSet<EndpointId> repairable,
+        ContainerScan? scan,
         HostView view,
         ObservedKernel observed
     )
     {
-        var (tracked, suspects) = SelectSuspects(links, repairs, view, observed);
+        var (tracked, suspects) = SelectSuspects(links, repairs, scan, view, observed);
         var sandboxes = await Task.WhenAll(suspects.Select(s => Read(s.Endpoint.Sandbox!)));
         var (ops, problems) = (new List<KernelOp>(), new List<KernelProblem>());
         AwaitsRoutes = false;
@@ -84,12 +95,13 @@ internal sealed class RuntimeLinkMonitor(NodeContext node, NetlinkWorkerPool net
     private (Dictionary<EndpointId, Tracked> All, List<Suspect> Suspects) SelectSuspects(
         IEnumerable<RuntimeLink> links,
         ImmutableHashSet<EndpointId> repairs,
+        ContainerScan? scan,
         HostView view,
         ObservedKernel observed
     )
     {
         var isFirstScan = _lastScan is null;
-        var isDue = _lastScan is not { } lastScan || Stopwatch.GetElapsedTime(lastScan) >= ScanInterval;
+        var isDue = scan is null ? IsScanDue : scan.IntactRuntimeLinks is not null;
         if (isDue)
             _lastScan = Stopwatch.GetTimestamp();
         var onHost = observed.Links.Select(l => l.Alias).ToHashSet(StringComparer.Ordinal);
@@ -110,20 +122,24 @@ internal sealed class RuntimeLinkMonitor(NodeContext node, NetlinkWorkerPool net
             // The link of an endpoint that is new to this monitor may not have been created yet.
             var isKnown = _tracked.TryGetValue(link.Endpoint, out var last) && last.Sandbox == endpoint.Sandbox;
             last = tracked[link.Endpoint] = isKnown ? last! : current;
+            var isIntact = scan?.IntactRuntimeLinks?.Contains(link.Endpoint) == true;
             var isSuspect =
                 isFirstScan
                 || repairs.Contains(link.Endpoint)
-                || (isKnown && (isDue || last.IsMissing || last.ParentIndex != parent));
-
-            // Docker's link keeps its MTU while the container runs, so a configured one goes on the routes too.
-            var routeMtu = steps.GetRouteMtu(view.Networks[link.Network], observed);
-            routeMtu = routeMtu == 0 ? 0 : link.Mtu ?? routeMtu;
+                || (isKnown && ((isDue && !isIntact) || last.IsMissing || last.ParentIndex != parent));
+            var routeMtu = GetRouteMtu(link, view, observed);
             if (isSuspect || routeMtu != last.RouteMtu)
                 suspects.Add(new(endpoint, link, parent, routeMtu, MayBeAbsent: !isSuspect));
+            else if (isIntact)
+                tracked[link.Endpoint] = last.See(parent, routeMtu);
         }
 
         return (tracked, suspects.OrderBy(s => s.Endpoint.Created).ToList());
     }
+
+    /// <summary>Docker's link keeps its MTU while the container runs, so a configured one goes on the routes.</summary>
+    private int GetRouteMtu(RuntimeLink link, HostView view, ObservedKernel observed) =>
+        steps.GetRouteMtu(view.Networks[link.Network], observed) is > 0 and var mtu ? link.Mtu ?? mtu : 0;
 
     /// <summary>Reads a container's namespace, or returns null if its path cannot be opened.</summary>
     private async Task<ObservedSandbox?> Read(Sandbox sandbox) =>
