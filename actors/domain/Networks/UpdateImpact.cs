@@ -42,6 +42,10 @@ public sealed record UpdateImpact(ImmutableArray<(Prefix Subnet, string Change)>
         old.Parents.ForHost(hostName) != next.Parents.ForHost(hostName)
         || (old.IsIsolated, old.Parents.InContainer) != (next.IsIsolated, next.Parents.InContainer);
 
+    /// <summary>Returns whether the update changes only labels that have no effect on the kernel.</summary>
+    public static bool ChangesOnlyLabels(NetworkSpec old, NetworkSpec next) =>
+        old.LinkType == next.LinkType && old.Equals(next with { Labels = old.Labels, Revision = old.Revision });
+
     /// <summary>Returns whether the host must release the block.</summary>
     public bool Clears(Prefix block) => Cleared.Any(c => c.Subnet.Contains(block));
 

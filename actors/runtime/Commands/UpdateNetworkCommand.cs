@@ -195,6 +195,8 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
     private async Task<Refusal?> CheckThisHost(NetworkId id, NetworkSpec current, NetworkSpec next)
     {
         var view = context.Models.View.Current;
+        if (UpdateImpact.ChangesOnlyLabels(current, next))
+            return null;
         if (!view.Networks.ContainsKey(id) && !UpdateImpact.ChangesParent(current, next, context.Node.HostName))
             return null;
         if (

@@ -38,6 +38,8 @@ internal sealed class NetworkLifecycle(
 
         if (network.PendingState.Spec is { } current && attach.Spec.Supersedes(current))
             return await (_update = Update(attach.Spec));
+        if (network.PendingState.IsAttached && _update is { } applied && await applied is null)
+            return GetLinkFailure(node.ReadModels.Kernel.Current);
         return await (network.PendingState.IsAttached ? PersistAndSync(attach) : Setup = PersistAndSync(attach));
     }
 
@@ -57,6 +59,12 @@ internal sealed class NetworkLifecycle(
 
     private async ActorTask<Refusal?> Update(NetworkSpec spec)
     {
+        if (network.PendingState is { Spec: { } old, Parent: { } kept } && UpdateImpact.ChangesOnlyLabels(old, spec))
+        {
+            return await network.Execute(new ApplyUpdate(node.Now(), spec, kept, node.HostName))
+                ?? GetLinkFailure(node.ReadModels.Kernel.Current);
+        }
+
         if (await Persist(spec, parent => new ApplyUpdate(node.Now(), spec, parent, node.HostName)) is { } refusal)
             return refusal;
         await hostAccess.Sync(); // Its routes cannot be reconciled while its link is being created.
