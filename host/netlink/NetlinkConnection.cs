@@ -95,7 +95,10 @@ internal sealed class NetlinkConnection : IDisposable
         _thread.Run(netns, () => NetlinkSocket.Open(receiveBuffer));
 
     /// <summary>Reads or writes several of the host's sysctls.</summary>
-    public T UseSysctls<T>(Func<Sysctls, T> work) => RunInHost(() => work(_sysctls));
+    public T UseSysctls<T>(Func<Sysctls, T> work) => UseSysctls(_host, work);
+
+    /// <summary>Reads or writes several sysctls of another namespace.</summary>
+    public T UseSysctls<T>(NetworkNamespace netns, Func<Sysctls, T> work) => RunIn(netns, () => work(_sysctls));
 
     /// <summary>Enables IPv6 on a host link, regardless of the host's default.</summary>
     /// <exception cref="NetlinkException">The sysctl cannot be written.</exception>

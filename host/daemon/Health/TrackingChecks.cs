@@ -9,26 +9,33 @@ internal static class TrackingChecks
 {
     public static Task<List<HealthCondition>> Run(HostView view) =>
         Task.Factory.StartNew(
-            () =>
-                view
-                    .Endpoints.Values.Where(e => e is { IsJoined: true, Sandbox.IsHost: false })
-                    .DistinctBy(e => e.Sandbox!.Path)
-                    .Select(Inspect)
-                    .Prepend(Evaluate("this host", TrackingTables.Read()))
-                    .OfType<HealthCondition>()
-                    .ToList(),
+            () => Inspect(view),
             CancellationToken.None,
             TaskCreationOptions.LongRunning,
             TaskScheduler.Default
         );
 
-    private static HealthCondition? Inspect(EndpointState endpoint)
+    private static List<HealthCondition> Inspect(HostView view)
+    {
+        using var tables = new TrackingTables();
+        return
+        [
+            .. view
+                .Endpoints.Values.Where(e => e is { IsJoined: true, Sandbox.IsHost: false })
+                .DistinctBy(e => e.Sandbox!.Path)
+                .Select(e => Inspect(e, tables))
+                .Prepend(Evaluate("this host", tables.ReadHost()))
+                .OfType<HealthCondition>(),
+        ];
+    }
+
+    private static HealthCondition? Inspect(EndpointState endpoint, TrackingTables tables)
     {
         var owner = PortRules.DescribeOwner(endpoint);
         try
         {
             var alias = Ownership.SlaveAlias(endpoint.Network, endpoint.Endpoint);
-            return Evaluate(owner, PathInspector.ReadTracking(endpoint.Sandbox!, alias));
+            return Evaluate(owner, tables.Read(endpoint.Sandbox!, alias));
         }
         catch (IOException e)
         {

@@ -22,8 +22,9 @@ public sealed class PathInspector : IPathInspector
         state = state with
         {
             IsContainerTableFull =
-                container is not null && connection.RunIn(container.Namespace, TrackingTables.Read) is { IsFull: true },
-            IsHostTableFull = state.IsRoutedByHost && TrackingTables.Read() is { IsFull: true },
+                container is not null
+                && connection.UseSysctls(container.Namespace, TrackingTables.Read) is { IsFull: true },
+            IsHostTableFull = state.IsRoutedByHost && connection.UseSysctls(TrackingTables.Read) is { IsFull: true },
         };
         return known.IsParentInContainer ? state : InspectHost(connection, endpoint, state);
     }
@@ -104,15 +105,6 @@ public sealed class PathInspector : IPathInspector
         using var connection = new NetlinkConnection();
         using var container = FindContainer(connection, sandbox, alias);
         return container?.Namespace.Inode;
-    }
-
-    /// <summary>Reads the conntrack table's use in the container of the link with this alias.</summary>
-    /// <exception cref="IOException">The container cannot be entered.</exception>
-    public static TrackingUse? ReadTracking(Sandbox sandbox, string alias)
-    {
-        using var connection = new NetlinkConnection();
-        using var container = FindContainer(connection, sandbox, alias);
-        return container is null ? null : connection.RunIn(container.Namespace, TrackingTables.Read);
     }
 
 #pragma warning disable VSTHRD002 // Each trace runs on a thread of its own
