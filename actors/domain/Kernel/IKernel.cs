@@ -127,7 +127,7 @@ public enum KernelChanges : byte
 /// </summary>
 /// <param name="Parent">The host link, or null for parents that are in the same container as their links.</param>
 /// <param name="IsWanted">Selects the addresses to report. Runs on a netlink worker.</param>
-/// <param name="Sandboxes">Further namespaces to search. Enumerated on a netlink worker.</param>
+/// <param name="Sandboxes">Further namespaces for this and all later searches. Enumerated on a netlink worker.</param>
 public sealed record AddressSearch(LinkName? Parent, Func<Ip, bool> IsWanted, IEnumerable<Sandbox> Sandboxes)
 {
     /// <summary>Whether to search every visible namespace as well, which requires listing all processes.</summary>

@@ -110,9 +110,12 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
     public Task<AddressProbeResult> ProbeAddresses(AddressProbeRequest request) =>
         NextDeleteWorker().Ask<AddressProbeResult>(request, ProbeTimeout);
 
-    /// <summary>Searches containers for addresses. It runs on a deletion worker, so that joins do not wait.</summary>
+    /// <summary>
+    /// Searches containers for addresses. It runs on a deletion worker, so that joins do not wait. That is always the
+    /// same one, because each keeps its own cache, whose socket slows down every notification in the kernel.
+    /// </summary>
     public Task<ImmutableArray<LinkAddress>> FindAddresses(AddressSearch search) =>
-        Read(NextDeleteWorker(), kernel => kernel.FindAddresses(search), ProbeTimeout);
+        Read(deleteWorkers[^1], kernel => kernel.FindAddresses(search), ProbeTimeout);
 
     /// <summary>Deletes links, spread across the deletion workers.</summary>
     public async Task<OpsApplied> Unplug(ImmutableArray<KernelOp> ops)

@@ -49,22 +49,18 @@ internal sealed class LinkAddressFinder(NetlinkConnection connection) : IDisposa
 
     private void AssignIds(AddressSearch search)
     {
-        foreach (var sandbox in search.Sandboxes.Where(s => !Cache.Ids.ContainsKey(s)))
-        {
-            if (AssignId(sandbox.Path) is { } id)
-                Cache.Ids[sandbox] = id;
-        }
-
+        foreach (var sandbox in search.Sandboxes)
+            AssignId(sandbox.Path);
         foreach (var path in search.IsExhaustive ? NamespaceEnumerator.GetPaths().Values.ToList() : [])
             AssignId(path);
     }
 
-    private int? AssignId(string path)
+    /// <summary>The kernel keeps the ID until the namespace is destroyed.</summary>
+    private void AssignId(string path)
     {
         using var netns = UpperLinks.TryOpen(path);
-        return netns is not null && netns.Inode != connection.HostIdentity.Inode
-            ? connection.AssignNsid(netns.Fd)
-            : null;
+        if (netns is not null && netns.Inode != connection.HostIdentity.Inode)
+            connection.AssignNsid(netns.Fd);
     }
 
     private List<(ObservedAddress Address, LinkReply Link)> Read(int nsid, AddressSearch search)

@@ -18,32 +18,20 @@ internal sealed class NamespaceAddressCache : IDisposable
     /// <summary>The addresses, by the namespace's ID.</summary>
     public Dictionary<int, List<ObservedAddress>> Addresses { get; } = [];
 
-    /// <summary>The IDs that have been assigned.</summary>
-    public Dictionary<Sandbox, int> Ids { get; } = [];
-
     /// <summary>Drops what has changed, or everything if notifications were lost or are unavailable.</summary>
     public void Refresh()
     {
-        var ended = new HashSet<int>();
         var (hasLost, hasMore) = _socket.Read(
             (message, nsid) =>
             {
                 if (message.Type == NetNs.RTM_DELNSID && NsidMessages.TryParse(message, out var id))
-                    ended.Add(id);
+                    Addresses.Remove(id);
                 else if (nsid is { } changed)
                     Addresses.Remove(changed);
             }
         );
         if (hasLost || hasMore || !_socket.IsListening)
-        {
             Addresses.Clear();
-            Ids.Clear();
-        }
-
-        foreach (var id in ended)
-            Addresses.Remove(id);
-        foreach (var (sandbox, _) in ended.Count == 0 ? [] : Ids.Where(known => ended.Contains(known.Value)).ToList())
-            Ids.Remove(sandbox);
     }
 
     public void Dispose() => _socket.Dispose();

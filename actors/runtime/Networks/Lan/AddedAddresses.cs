@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;
 
@@ -17,6 +18,9 @@ internal sealed class AddedAddresses(NodeContext node, NetlinkWorkerPool netlink
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(10);
 
     private readonly SharedRuns<(NetworkId, bool IsExhaustive)> _searches = new();
+
+    /// <summary>The endpoints at each parent's last search. Later searches cover their namespaces anyway.</summary>
+    private readonly ConcurrentDictionary<LinkName, SortedMap<EndpointId, EndpointState>> _searched = [];
 
     /// <summary>Returns the addresses that the last search found, each with a description of its holder.</summary>
     /// <param name="except">An endpoint whose own link is ignored, or null.</param>
@@ -78,8 +82,10 @@ internal sealed class AddedAddresses(NodeContext node, NetlinkWorkerPool netlink
         var view = node.View.Current;
         if (view.Networks.GetValueOrDefault(network) is not { Parent: { } parent } state)
             return;
+        var searched = _searched.GetValueOrDefault(parent.Name, SortedMap<EndpointId, EndpointState>.Empty);
         var sandboxes =
-            from endpoint in view.Endpoints.Values
+            from id in view.Endpoints.ChangedSince(searched)
+            let endpoint = view.Endpoints.GetValueOrDefault(id)
             where endpoint is { IsJoined: true, IsHandedOver: false }
             where view.Networks.GetValueOrDefault(endpoint.Network)?.Parent?.Name == parent.Name
             select endpoint.Sandbox!;
@@ -88,6 +94,9 @@ internal sealed class AddedAddresses(NodeContext node, NetlinkWorkerPool netlink
         try
         {
             Record(network, await netlink.FindAddresses(search));
+            if (_searched.Count > view.Networks.Count) // Some parents are no longer used.
+                _searched.Clear();
+            _searched[parent.Name] = view.Endpoints;
         }
         catch (Exception e) when (e is IOException or AskTimeoutException)
         {
