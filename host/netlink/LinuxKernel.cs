@@ -279,14 +279,17 @@ public sealed class LinuxKernel : IKernel
         {
             PlugSlave { Slave.Type: LinkType.Ipvlan } o => o with
             {
-                Slave = o.Slave with { Type = new LinkType.Macvlan(MacvlanMode.Bridge) },
+                Slave = o.Slave with { Type = ToMacvlan(o.Slave.Type) },
             },
             CreateRuntimeLink { Slave.Type: LinkType.Ipvlan } o => o with
             {
-                Slave = o.Slave with { Type = new LinkType.Macvlan(MacvlanMode.Bridge) },
+                Slave = o.Slave with { Type = ToMacvlan(o.Slave.Type) },
             },
             _ => op,
         };
+
+    private static LinkType.Macvlan ToMacvlan(LinkType type) =>
+        new(MacvlanMode.Bridge) { StandsInForL3 = !type.HasNeighbours };
 
     private static LinkName? GetLinkName(Dictionary<int, LinkName> names, int index) =>
         index == 0 ? null : names[index];

@@ -36,7 +36,7 @@ public abstract record LinkType
     /// <summary>
     /// Whether neighbours resolve the link with ARP and NDP. Otherwise the parent's namespace routes its packets.
     /// </summary>
-    public bool HasNeighbours => SharedMode is null or { Mode: IpvlanMode.L2 };
+    public bool HasNeighbours => this is Ipvlan { Mode: IpvlanMode.L2 } or Macvlan { StandsInForL3: false };
 
     /// <summary>Whether incoming packets pass the host's netfilter hooks instead of the container's.</summary>
     public bool UsesHostHooks => SharedMode is { Mode: IpvlanMode.L3S };
@@ -71,6 +71,12 @@ public abstract record LinkType
 
     public sealed record Macvlan(MacvlanMode Mode) : LinkType
     {
+        /// <summary>
+        /// Whether the link replaces an L3 ipvlan link in a benchmark. It then sends no announcement, which the kernel
+        /// would copy to every link of the parent.
+        /// </summary>
+        public bool StandsInForL3 { get; init; }
+
         public override string Kind => "macvlan";
 
         public override string Rival => "an ipvlan";

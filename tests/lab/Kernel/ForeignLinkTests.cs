@@ -120,6 +120,8 @@ public sealed class ForeignLinkTests : IDisposable
         using var substitute = KernelHost.RunInNamespace(_host.Path, () => new LinuxKernel(asMacvlan: true));
         Assert.Empty(substitute.FindObstacles([KernelHost.Eth0], LinkType.Default));
         Assert.Null(substitute.Apply([plug])[0]);
+        var readSetting = $"netns exec {KernelText.GetNamespaceName(slave.Sandbox)} cat /proc/sys/net/ipv4/conf/eth0";
+        Assert.Equal("0", _host.Ip($"{readSetting}/arp_notify").Trim()); // like the L3 link that it replaces
 
         // The search skips macvlan links that have ipvland's alias, as it does those in invisible namespaces.
         _host.Ip("link del mv0", other);
