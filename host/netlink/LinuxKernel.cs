@@ -212,7 +212,8 @@ public sealed class LinuxKernel : IKernel
             (_, table, chain) =>
                 table is NatRules.Table or HostEncryption.Table or SetHostGuard.Table
                 || chain is HostForwarding.Chain or HostForwarding.NatChain,
-            onChanged
+            onChanged,
+            _nat.IsUpdater
         );
 
     public T For<T>()

@@ -15,6 +15,14 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
     /// <summary>The last rules that were in force, even if another program has changed the table since.</summary>
     private NatRules? _applied;
 
+    /// <summary>The socket of <see cref="TryUpdate"/>. It stays open, so that its port ID identifies it.</summary>
+    private NetlinkSocket? _updater;
+
+    private volatile uint _updaterId;
+
+    /// <summary>Returns whether a notification reports an update of the ports by this object. Thread-safe.</summary>
+    public bool IsUpdater(uint portId) => portId != 0 && portId == _updaterId;
+
     public PublishedPort? FindBoundPort(PortList ports) => connection.RunInHost(() => HostPorts.FindBound(ports));
 
     public NatRules? ReadNat()
@@ -44,11 +52,14 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
         if (known is null)
             _routing.Restore(links);
         _sockets.Set(op.Rules);
+        var updated = known is not null && ChangesOnlyEndpoints(previous!, op.Rules!) ? _written : null;
         _written = null;
         long handle;
         try
         {
-            handle = connection.UseNetfilter(null, socket => Write(socket, table, op.ToString()));
+            if (updated is { } last && !TryUpdate(last.Handle, last.Table, table))
+                updated = null;
+            handle = updated?.Handle ?? connection.UseNetfilter(null, socket => Write(socket, table, op.ToString()));
         }
         catch (NetlinkException e) when (IsUnsupported(e.Fault))
         {
@@ -67,7 +78,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
             return firewall!.Apply();
         }
 
-        _guard.Replace(NatLayout.CreateGuard(table));
+        _guard.Replace(NatLayout.CreateGuard(table), updated?.Table);
         if (known is null)
             _routing.Enable(links);
         if (firewall is not null && firewall.Apply() is { } refused)
@@ -88,6 +99,33 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
     {
         _sockets.Set(null);
         _guard.Dispose();
+        _updater?.Dispose();
+    }
+
+    /// <summary>Other changes replace the table, because they alter sets of ranges, whose ends can coincide.</summary>
+    private static bool ChangesOnlyEndpoints(NatRules previous, NatRules next) =>
+        next
+        == previous with
+        {
+            Forwards = next.Forwards,
+            Relays = next.Relays,
+            Reserved = next.Reserved,
+            Multihomed = next.Multihomed,
+        };
+
+    /// <summary>Writes the chains that differ. Returns false if another program has replaced the table.</summary>
+    private bool TryUpdate(long handle, NftTable installed, NftTable table)
+    {
+        if (_updater is null or { IsBroken: true })
+        {
+            _updaterId = 0;
+            _updater?.Dispose();
+            _updater = connection.RunInHost(NetlinkSocket.OpenNetfilter);
+            _updaterId = _updater.GetPortId();
+        }
+
+        var transaction = new NftTransaction(NfTables.NFPROTO_INET, NatRules.Table).Update(installed, table);
+        return GetHandle(_updater) == handle && transaction.Commit(_updater) is null;
     }
 
     private bool HasSameScope(NatRules previous, NatRules next) =>

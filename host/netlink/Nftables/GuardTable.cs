@@ -26,14 +26,20 @@ internal sealed class GuardTable(NetlinkConnection connection, string original) 
             Change(socket => _writer.Write(socket, NFPROTO_INET, _name, table, FilterMode.Update));
     }
 
-    /// <summary>Replaces the whole table in one transaction.</summary>
-    public void Replace(NftTable table) =>
+    /// <summary>Replaces the table's contents in one transaction.</summary>
+    /// <param name="previous">The last contents, to write only the difference, or null to write everything.</param>
+    public void Replace(NftTable table, NftTable? previous = null)
+    {
+        var installed = _socket is null ? null : previous;
         Change(socket =>
         {
             var transaction = new NftTransaction(NFPROTO_INET, _name) { TableFlags = NFT_TABLE_F_OWNER };
-            if (transaction.Delete().Update(null, table).Commit(socket) is { } failure)
+            if (installed is null)
+                transaction.Delete();
+            if (transaction.Update(installed, table).Commit(socket) is { } failure)
                 throw new NetlinkException(failure.ToFault($"nft add table inet {_name}"));
         });
+    }
 
     public void Dispose()
     {

@@ -6,16 +6,23 @@ namespace IpvlanActors.Netlink.Nftables;
 /// <summary>Reports changes to the host's nftables objects, such as their deletion by a firewall reload.</summary>
 internal sealed class TableMonitor : IDisposable
 {
+    private readonly Predicate<uint>? _isIgnored;
     private volatile bool _stopping;
 
-    private TableMonitor() { }
+    private TableMonitor(Predicate<uint>? isIgnored) => _isIgnored = isIgnored;
 
     /// <param name="type">An NFT_MSG constant.</param>
     /// <param name="chain">The chain that the change concerns, if it is one of a chain or rule.</param>
     public delegate bool Filter(int type, string table, string chain);
 
+    /// <param name="isIgnored">Selects, by their port ID, the sockets whose changes are not reported.</param>
     /// <returns>The monitor, or null if the kernel has no netfilter socket.</returns>
-    public static TableMonitor? Start(NetlinkConnection connection, Filter filter, Action onChanged)
+    public static TableMonitor? Start(
+        NetlinkConnection connection,
+        Filter filter,
+        Action onChanged,
+        Predicate<uint>? isIgnored = null
+    )
     {
         NetlinkSocket? socket = null;
         try
@@ -29,7 +36,7 @@ internal sealed class TableMonitor : IDisposable
             return null;
         }
 
-        var monitor = new TableMonitor();
+        var monitor = new TableMonitor(isIgnored);
         new Thread(() => monitor.Listen(socket, filter, onChanged))
         {
             IsBackground = true,
@@ -41,11 +48,14 @@ internal sealed class TableMonitor : IDisposable
     /// <summary>Stops the callbacks. The thread ends at the socket's next receive timeout.</summary>
     public void Dispose() => _stopping = true;
 
-    private static bool Matches(ReadOnlySpan<byte> datagram, Filter filter)
+    private bool Matches(ReadOnlySpan<byte> datagram, Filter filter)
     {
         for (var reader = new NetlinkReader(datagram); reader.Next(out var message); )
         {
-            if (!message.TryReadHeader(out nfgenmsg _, out var attributes))
+            if (
+                _isIgnored?.Invoke(message.PortId) == true
+                || !message.TryReadHeader(out nfgenmsg _, out var attributes)
+            )
                 continue;
             var type = message.Type & byte.MaxValue;
             var chain = type is NFT_MSG_NEWRULE or NFT_MSG_DELRULE ? NFTA_RULE_CHAIN : NFTA_CHAIN_NAME;

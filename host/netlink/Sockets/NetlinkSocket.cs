@@ -72,6 +72,15 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
         }
     }
 
+    /// <summary>Returns the socket's address, which no other socket of its protocol and namespace has.</summary>
+    public unsafe uint GetPortId()
+    {
+        var (address, length) = (default(sockaddr_nl), (socklen_t)sizeof(sockaddr_nl));
+        return getsockname(Fd, (sockaddr*)&address, &length) == 0
+            ? address.nl_pid
+            : throw NetlinkException.FromErrno("getsockname(AF_NETLINK)");
+    }
+
     public void JoinGroup(int group)
     {
         if (!TrySetOption(SOL_NETLINK, Nl.NETLINK_ADD_MEMBERSHIP, group))

@@ -36,6 +36,9 @@ internal readonly ref struct NetlinkMessage(nlmsghdr header, ReadOnlySpan<byte> 
 
     public uint Sequence => header.nlmsg_seq;
 
+    /// <summary>In a notification, the port ID of the socket whose request caused it.</summary>
+    public uint PortId => header.nlmsg_pid;
+
     public ReadOnlySpan<byte> Body { get; } = body;
 
     /// <summary>Reads the fixed header, such as ifinfomsg, and returns the attributes after it.</summary>

@@ -59,6 +59,39 @@ public sealed class NatTableTests : IDisposable
     }
 
     [NatFact(needsIpvlan: false)]
+    public async Task Change_of_the_ports_updates_both_tables_in_place_and_is_not_reported()
+    {
+        using var changed = new SemaphoreSlim(0);
+        var next = Rules with { Forwards = [Forward("8081:81/tcp", "10.9.0.3")], Multihomed = [Ip.Parse("10.9.0.3")] };
+        _host.ApplyChecked(new SetNat(next));
+        var expected = await Nft("list ruleset");
+        _host.ApplyChecked(new SetNat(null), new SetNat(Rules));
+        var handles = await ListTableHandles();
+
+        using (_host.Kernel.WatchTables(() => changed.Release()))
+        {
+            _host.ApplyChecked(new SetNat(next));
+            Assert.Equal((handles, expected), (await ListTableHandles(), await Nft("list ruleset")));
+            Assert.Equal(next, Nat.ReadNat());
+
+            // Notifications arrive in order, so the one for this change follows any for the update.
+            await Nft("add chain inet ipvland foreign");
+            Assert.True(await changed.WaitAsync(Machine.ScaleTimeout(10)));
+            Assert.Equal(0, changed.CurrentCount);
+        }
+
+        await Nft("flush ruleset");
+        _host.ApplyChecked(new SetNat(Rules));
+        Assert.Equal(Rules, Nat.ReadNat());
+
+        async Task<string> ListTableHandles()
+        {
+            var listing = await Shell.Run("nsenter", [$"--net={_host.Path}", "nft", "--handle", "list", "ruleset"]);
+            return string.Join('\n', Regex.Matches(listing.EnsureSuccess().Out, "(?m)^table .*"));
+        }
+    }
+
+    [NatFact(needsIpvlan: false)]
     public async Task Changed_policy_or_set_and_a_reloaded_table_count_as_changes()
     {
         foreach (
