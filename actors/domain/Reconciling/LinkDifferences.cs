@@ -21,7 +21,8 @@ public static class LinkDifferences
             yield return actual.Ipv6 ? "IPv6 is enabled" : Ipv6Disabled;
         foreach (var address in slave.Addresses.Except(actual.Addresses))
             yield return $"address {address} is missing";
-        foreach (var route in slave.Routes.Select(r => r with { Device = link.Name }).Except(actual.Routes))
+        var routes = slave.Routes.Select(r => r with { Device = link.Name });
+        foreach (var route in routes.Except(IncludeMovedRoutes(actual.Routes, slave)))
         {
             if (actual.Routes.FirstOrDefault(r => r.Key == route.Key) is not { } other)
                 yield return $"route '{route}' is missing";
@@ -33,13 +34,20 @@ public static class LinkDifferences
             yield return $"the bandwidth is not limited to {limits}";
     }
 
+    /// <summary>
+    /// Returns a link's routes, and also as part of the main table those that a plugin such as <c>sbr</c> has moved to
+    /// another one. Restoring such a route would divert the traffic of the container's other links.
+    /// </summary>
+    public static IEnumerable<Route> IncludeMovedRoutes(IReadOnlyCollection<Route> routes, Slave slave) =>
+        routes.Concat(routes.Where(r => r.Table != 0 && !slave.Routes.Contains(r)).Select(r => r with { Table = 0 }));
+
     /// <summary>Matches the routes that <see cref="ContainerRoutes.ForRuntimeWithGateways"/> changes.</summary>
     private static bool MayHaveAnyNextHop(Route route, Slave slave) =>
         !slave.Type.HasNeighbours && slave.InheritedRoutes.Any(r => r.Key == route.Key);
 
     /// <summary>
-    /// Returns the sandbox without the changes that CNI CHECK must allow later plugins to make: routes that were moved
-    /// to another table (<c>sbr</c>), and another MAC address or IPv6 that was enabled (<c>tuning</c>).
+    /// Returns the sandbox without the changes that CNI CHECK must allow the <c>tuning</c> plugin to make: another MAC
+    /// address, or IPv6 that was enabled.
     /// </summary>
     public static ObservedSandbox IgnoreChainedPlugins(ObservedSandbox sandbox, Slave slave) =>
         sandbox with
@@ -53,7 +61,6 @@ public static class LinkDifferences
                         {
                             Link = s.Link with { Mac = slave.Spec.Mac ?? s.Link.Mac },
                             Ipv6 = s.Ipv6 && slave.HasIpv6,
-                            Routes = [.. s.Routes, .. s.Routes.Select(r => r with { Table = 0 })],
                         }
                 ),
             ],

@@ -34,8 +34,9 @@ public sealed record CheckEndpointCommand(string Endpoint, string Network)
 
         if (DesiredKernel.GetSlave(endpoint, context.Models.View.Current) is not { } link)
             return NoLinkRefusal(endpoint);
-        var observed = await context.Kernel.Observe([link.Sandbox]);
-        return CheckLink(link, observed) is { } missing ? missing : await context.AddLinkDetails(new(endpoint));
+        var sandbox = await context.Kernel.ReadSandbox(link.Sandbox);
+        var parent = link.IsParentInSandbox ? sandbox.Link(link.Parent) : await context.Kernel.Find(link.Parent);
+        return CheckLink(link, sandbox, parent) is { } missing ? missing : await context.AddLinkDetails(new(endpoint));
     }
 
     private static Refusal NoLinkRefusal(EndpointState endpoint)
@@ -45,9 +46,9 @@ public sealed record CheckEndpointCommand(string Endpoint, string Network)
         return new(RefusalCodes.EndpointUnknown, $"endpoint {endpoint.Name} has no link ({reason}). Join it again.");
     }
 
-    private static Refusal? CheckLink(Slave link, ObservedKernel observed)
+    private static Refusal? CheckLink(Slave link, ObservedSandbox sandbox, ObservedLink? parent)
     {
-        var (sandbox, path, endpoint) = (observed.Sandboxes.Single(), link.Sandbox.Path, link.Endpoint.Short);
+        var (path, endpoint) = (link.Sandbox.Path, link.Endpoint.Short);
         if (!sandbox.Exists)
         {
             return new(
@@ -56,7 +57,7 @@ public sealed record CheckEndpointCommand(string Endpoint, string Network)
             );
         }
 
-        if ((link.IsParentInSandbox ? sandbox.Link(link.Parent) : observed.Link(link.Parent)) is null)
+        if (parent is null)
         {
             var location = link.IsParentInSandbox ? $"in {path}" : "on this host";
             return new(

@@ -52,6 +52,16 @@ public sealed partial class FakeKernel
             change(_sandboxes[path].Links.Single(l => l.Kind is "ipvlan" or "macvlan").Addresses)
         );
 
+    /// <summary>The number of times that the node has read all links and routes of the host.</summary>
+    public int HostReads { get; private set; }
+
+    ObservedKernel IKernel.Observe(IReadOnlyCollection<Sandbox> sandboxes)
+    {
+        lock (_lock)
+            HostReads++;
+        return Observe(sandboxes);
+    }
+
     public ObservedKernel ObserveLinks() => Observe([]) with { Routes = [] };
 
     ObservedLink? IKernel.Find(LinkName name) => Observe([]).Link(name);

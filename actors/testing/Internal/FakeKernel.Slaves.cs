@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Testing.Internal;
 
@@ -126,9 +127,8 @@ public sealed partial class FakeKernel
         link.Up = true;
         foreach (var route in slave.DisplacedRoutes.Where(sandbox.Routes.Remove))
             lines.Add(KernelText.DeleteRoute(route, slave.Sandbox));
-        foreach (
-            var route in slave.Routes.Concat(DiscardRoutes.Select(slave.Spec.Routes)).Except(sandbox.Routes).ToArray()
-        )
+        var present = LinkDifferences.IncludeMovedRoutes(sandbox.Routes, slave);
+        foreach (var route in slave.Routes.Concat(DiscardRoutes.Select(slave.Spec.Routes)).Except(present).ToArray())
         {
             var operation = KernelText.AddRoute(route, slave.Sandbox);
             var device = route.Device is { } name ? sandbox.Links.Find(l => l.Name == name) : null;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Netlink.Namespaces;
 using IpvlanActors.Netlink.Traffic;
 
@@ -250,11 +251,19 @@ internal sealed class SlaveMaintainer(NetlinkConnection connection)
             .ToHashSet();
         steps = new(slave, index, socket);
         steps.DeleteDisplacedRoutes();
-        var missing = slave.Routes.Where(r => !routes.Contains(Normalize(r))).ToList();
+        var present = LinkDifferences.IncludeMovedRoutes(routes, slave).ToHashSet();
+        var missing = slave.Routes.Where(r => !present.Contains(Normalize(r))).ToList();
         steps.Delete(
             routes.Where(r =>
                 r.Protocol != Uapi.Rtnetlink.RTPROT_KERNEL && missing.Exists(m => Normalize(m).Key == r.Key)
             )
+        );
+        // The kernel accepts a gateway only with a route to its subnet, which the container may have deleted too.
+        steps.Add(
+            from subnet in slave.Addresses.Select(a => a.Prefix).Distinct()
+            where missing.Exists(r => r is { NextHop: { } gateway, OnLink: false } && subnet.Contains(gateway))
+            where !routes.Concat(missing).Any(r => r.Destination == subnet && r.Table == 0)
+            select Route.InContainer(subnet, null, slave.Name)
         );
         steps.Add(missing);
         return steps.Run();

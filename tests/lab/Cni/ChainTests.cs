@@ -58,11 +58,15 @@ public class ChainTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
     /// table.
     /// </summary>
     [CniFact("/usr/lib/cni/tuning", "/usr/lib/cni/sbr")]
-    public async Task Changes_by_chained_tuning_and_sbr_plugins_survive_a_restart()
+    public async Task Changes_by_chained_tuning_and_sbr_plugins_survive_a_restart_and_a_repair()
     {
         var conf = _runtime.CreateConfig(
             "vlan20",
-            """{"master":"eth0.20","ipam":{"type":"ipvland","subnet":"192.168.20.0/24","routes":[]}}"""
+            """
+            { "master": "eth0.20",
+              "ipam": { "type": "ipvland", "subnet": "192.168.20.0/24", "routes": [{ "dst": "10.99.0.0/16" }] },
+              "mtu": 1400 }
+            """
         );
         var (c1, c2) = (await Host.NewContainer(), await Host.NewContainer());
         await c1.Namespace.Ip(
@@ -85,7 +89,15 @@ public class ChainTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
         await Host.Daemon.Kill();
         await Host.Daemon.Start();
         Assert.Equal((0, ""), await _runtime.Check(conf, result, c1, "net1"));
+        var repair = $"endpoint repair cni.net1.{c1.Namespace.Name}";
+        await c1.Namespace.Ip("link set net1 mtu 1300");
+        await Host.Ctl.RunChecked(repair);
         Lines.AssertEquivalent(configured, (await c1.Snapshot()).AllState);
+
+        // A route that no table has returns to the main one, which then needs the subnet's route too.
+        await c1.Namespace.Ip("route del 10.99.0.0/16 table 100");
+        await Host.Ctl.RunChecked(repair);
+        Assert.Equal((0, ""), await _runtime.Check(conf, result, c1, "net1"));
 
         await _runtime.Delete(sbr, c1, "net1");
         await _runtime.Delete(tuning, c1, "net1");

@@ -231,12 +231,29 @@ public sealed class ContainerChangeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Check_accepts_a_route_that_a_chained_plugin_moved_to_another_table()
+    public async Task Check_and_repair_accept_a_route_that_a_chained_plugin_moved_to_another_table()
     {
         _host.Kernel.RemoveSandboxRoute(Container, Default);
         await _node.AssertRefused(new CheckEndpointCommand("c1", "lan"));
         _host.Kernel.AddSandboxRoute(Container, Default with { Table = 100 });
         await _node.AssertSuccess<EndpointReply>(new CheckEndpointCommand("c1", "lan"));
+
+        await _node.AssertSuccess<EndpointReply>(new RepairEndpointCommand("c1"));
+
+        Assert.Equal(Default with { Table = 100 }, Assert.Single(Slave.Routes));
+        Assert.Empty(Shown.Differences);
+    }
+
+    [Fact]
+    public async Task Check_does_not_read_the_whole_host()
+    {
+        const int Checks = 20;
+        var before = _host.Kernel.HostReads;
+
+        for (var n = 0; n < Checks; n++)
+            await _node.AssertSuccess<EndpointReply>(new CheckEndpointCommand("c1", "lan"));
+
+        Assert.InRange(_host.Kernel.HostReads - before, 0, Checks / 2); // The reconciler may run meanwhile.
     }
 
     private async Task SetOption(string key, string value)
