@@ -12,16 +12,28 @@ public static class DirectoryListing
     /// </summary>
     /// <param name="after">The key to continue after, or empty to start with the first.</param>
     /// <param name="network">The network to list, or null for all.</param>
+    /// <param name="project">The Compose project to list, or null for all endpoints.</param>
     public static IEnumerable<EndpointSummary> ListEndpoints(
         IClusterModels models,
         string after = "",
-        NetworkId? network = null
-    ) => ListFrom(after.Split('.')[0], network, models).SkipWhile(e => string.CompareOrdinal(GetKey(e), after) <= 0);
+        NetworkId? network = null,
+        string? project = null
+    ) =>
+        ListFrom(
+                after.Split('.')[0],
+                e => (network is null || e.Network == network) && (project is null || e.Names.Project == project),
+                models
+            )
+            .SkipWhile(e => string.CompareOrdinal(GetKey(e), after) <= 0);
 
     /// <summary>Returns the paging key. It starts with the host, so that a page needs only some hosts' feeds.</summary>
     public static string GetKey(EndpointSummary endpoint) => $"{endpoint.HostId}.{endpoint.Id}";
 
-    private static IEnumerable<EndpointSummary> ListFrom(string firstHost, NetworkId? only, IClusterModels models)
+    private static IEnumerable<EndpointSummary> ListFrom(
+        string firstHost,
+        Func<DirectoryEntry, bool> select,
+        IClusterModels models
+    )
     {
         var directory = models.Directory.Current;
         var networks = new Dictionary<NetworkId, (string Name, string DisplayName)>();
@@ -35,8 +47,7 @@ public static class DirectoryListing
                 KnownMembers.GetName(host, models),
                 !IsCurrent(host, models)
             );
-            var entries = directory.GetEndpoints(host).Where(e => only is null || e.Network == only);
-            foreach (var entry in entries.OrderBy(e => e.Endpoint))
+            foreach (var entry in directory.GetEndpoints(host).Where(select).OrderBy(e => e.Endpoint))
             {
                 if (!networks.TryGetValue(entry.Network, out var network))
                 {

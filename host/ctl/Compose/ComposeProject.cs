@@ -79,6 +79,10 @@ internal sealed record ComposeProject(
         );
     }
 
+    /// <summary>Returns whether the project has these services, and every service that its own depend on.</summary>
+    public bool IsComplete(IEnumerable<string> names) =>
+        Services.Values.SelectMany(s => s.Dependencies).Select(d => d.Service).Concat(names).All(Services.ContainsKey);
+
     /// <summary>Returns these services and all that they depend on.</summary>
     public HashSet<string> WithDependencies(IEnumerable<string> names)
     {

@@ -30,6 +30,7 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
     private readonly RolloutReport _rollout = new();
     private string _config = "";
     private string[] _compose = [];
+    private List<(string Service, bool IsOneOff)>? _containers;
     private ServicePlacement _placement = null!;
     private ProjectNetworks _networks = null!;
     private StartOrder _order = null!;
@@ -73,9 +74,14 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
     private async Task Load()
     {
         string[] compose = ["compose", .. ComposeArguments.ToWords(arguments.Options)];
-        var listing = engine.TryRead([.. compose, "--profile=*", "config", "--services"]);
         var project = ComposeProject.Read(_config = await engine.Read([.. compose, "config"]));
-        var all = ComposeEngine.SplitLines(await listing);
+
+        // Compose starts several times slower than the engine, so it lists the inactive services only if one matters.
+        _containers = await ListContainers(project.Name);
+        var all =
+            _containers is not null && project.IsComplete(_containers.Select(c => c.Service).Concat(arguments.Services))
+                ? []
+                : ComposeEngine.SplitLines(await engine.TryRead([.. compose, "--profile=*", "config", "--services"]));
         if (arguments.Services.Intersect(all).Except(project.Services.Keys).ToList() is [_, ..] activated)
         {
             project = ComposeProject.Read(
@@ -112,6 +118,23 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
             changes,
         ];
         engine.Variables["COMPOSE_PROFILES"] = "";
+    }
+
+    /// <summary>Lists the project's containers on this host, or returns null if the engine does not respond.</summary>
+    private async Task<List<(string Service, bool IsOneOff)>?> ListContainers(string project)
+    {
+        var text = await engine.TryRead(
+            "ps",
+            "--all",
+            $"--filter=label=com.docker.compose.project={project}",
+            $"--format={FormatLabel("service")} {FormatLabel("oneoff")}"
+        );
+        return text is null
+            ? null
+            : [.. ComposeEngine.SplitLines(text).Select(line => line.Split(' ')).Select(w => (w[0], w[^1] != "False"))];
+
+        string FormatLabel(string key) =>
+            $"{{{{{(engine.IsPodman ? "index .Labels" : ".Label")} \"com.docker.compose.{key}\"}}}}";
     }
 
     private async Task<int> Start()
@@ -190,6 +213,7 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
         ComposeException.ThrowIfAny(errors.ConvertAll(e => $"x-allow: {e.Text}"));
         if (document!.Rules is { } rules)
         {
+            document.Notes.ToList().ForEach(session.WriteNote);
             ComposeException.ThrowIfAny(await _networks.CheckRules(rules));
             await _networks.Apply(_rollout, isDryRun: true);
             var request = new PolicyRequest(rules, Prune: document.Project is not null, Project: document.Project);
@@ -211,18 +235,8 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
     private async Task RemoveMoved()
     {
         const string Mounts = "{{range .Mounts}}{{if .RW}}{{println (or .Name .Source)}}{{end}}{{end}}";
-        if (!Project.Services.Keys.Any(_placement.IsElsewhere))
-            return;
-
-        // The engine lists the services several times faster than Compose.
-        var present = await engine.Read(
-            "ps",
-            "--all",
-            $"--filter=label=com.docker.compose.project={Project.Name}",
-            "--filter=label=com.docker.compose.oneoff=False",
-            $"--format={{{{{(engine.IsPodman ? "index .Labels" : ".Label")} \"com.docker.compose.service\"}}}}"
-        );
-        foreach (var name in ComposeEngine.SplitLines(present).Distinct().Where(_placement.IsElsewhere))
+        var present = (_containers ?? []).Where(c => !c.IsOneOff).Select(c => c.Service);
+        foreach (var name in present.Distinct().Where(_placement.IsElsewhere))
         {
             var containers = ComposeEngine.SplitLines(await engine.Read([.. _compose, "ps", "--all", "--quiet", name]));
             var data = ComposeEngine.SplitLines(
@@ -266,12 +280,13 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
         }
     }
 
-    private async Task<List<EndpointSummary>> GetRunning() =>
-        [
-            .. (await Get("v1/directory/endpoints", c => c.IReadOnlyListEndpointSummary)).Where(e =>
-                e.Names.Project == Project.Name && e.State != "detached"
-            ),
-        ];
+    /// <summary>Lists the project's containers on all hosts. A daemon of 1.2 ignores the query's filter.</summary>
+    private async Task<List<EndpointSummary>> GetRunning()
+    {
+        var path = $"v1/directory/endpoints?project={Session.Escape(Project.Name)}";
+        var endpoints = await Get(path, c => c.IReadOnlyListEndpointSummary);
+        return [.. endpoints.Where(e => e.Names.Project == Project.Name && e.State != "detached")];
+    }
 
     private async Task<T> Get<T>(string path, Func<ContractJson, JsonTypeInfo<T>> type) =>
         Session.Read(ComposeException.GetBody(await session.Send(HttpMethod.Get, path)), type);

@@ -70,9 +70,10 @@ internal sealed class ProjectNetworks(Session session, ComposeEngine engine, Ser
     {
         var errors = new List<string>();
         var used = Project.Services.Values.Where(s => !placement.IsElsewhere(s.Name)).SelectMany(s => s.Networks);
-        foreach (var network in Project.Networks.Where(n => n.IsBridge || (n.IsExternal && used.Contains(n.Key))))
+        var networks = Project.Networks.FindAll(n => n.IsBridge || (n.IsExternal && used.Contains(n.Key)));
+        foreach (var (network, local) in networks.Zip(await Task.WhenAll(networks.Select(n => Inspect(n.Name)))))
         {
-            var (cluster, local) = (await Find(network.Name), await Inspect(network.Name));
+            var cluster = await Find(network.Name);
             errors.AddRange(
                 network.IsBridge ? CheckBridge(network, cluster, local) : CheckExternal(network.Name, cluster, local)
             );

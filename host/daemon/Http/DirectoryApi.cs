@@ -9,10 +9,13 @@ internal static class DirectoryApi
 {
     public static void Map(IEndpointRouteBuilder app, IClusterModels models)
     {
-        app.MapGet("/v1/directory/endpoints", (HttpContext http, string? network) => List(http, network, models))
+        app.MapGet("/v1/directory/endpoints", (HttpContext http, string? network, string? project) =>
+                List(http, network, project, models)
+            )
             .WithList<EndpointSummary>(
                 "List the endpoints on all hosts, keyed by HOSTID.ID",
-                new OperationParameter("network", "query", "Filter by network.")
+                new OperationParameter("network", "query", "Filter by network."),
+                new OperationParameter("project", "query", "Filter by Compose project.")
             );
         app.MapGet("/v1/directory/hosts", () => ListHosts(models))
             .WithOperation(
@@ -21,13 +24,13 @@ internal static class DirectoryApi
             );
     }
 
-    private static IResult List(HttpContext http, string? network, IClusterModels models)
+    private static IResult List(HttpContext http, string? network, string? project, IClusterModels models)
     {
         var (paging, _) = Paging.Read(http.Request);
         var (id, refusal) = ReferenceResolver.ResolveFilter(network, models);
         if (refusal is not null)
             return Problems.From(new Refused(refusal));
-        var endpoints = DirectoryListing.ListEndpoints(models, paging?.After ?? "", id);
+        var endpoints = DirectoryListing.ListEndpoints(models, paging?.After ?? "", id, project is "" ? null : project);
         return Paging.List(
             http,
             endpoints.Take(paging?.Limit ?? int.MaxValue), // They are in key order, so later feeds need no parsing.

@@ -47,6 +47,11 @@ public sealed partial class ComposeTests
         var copy = await Dockers[1].Run("run --rm --name shop-db-1 --network shop_default alpine true");
         Assert.Contains("project shop runs on h1", copy.Err, StringComparison.Ordinal);
 
+        // The container of an inactive profile is no orphan.
+        (await RunPlaced(H1, "create tool")).EnsureSuccess();
+        (await RunPlaced(H1, "create --remove-orphans")).EnsureSuccess();
+        await Dockers[0].RunChecked("rm shop-tool-1");
+
         // The new host of db waits for the old one.
         await WriteOnBothHosts(
             PlacedProject.Replace("volumes: [", "x-hosts: h2\n    volumes: [", StringComparison.Ordinal)

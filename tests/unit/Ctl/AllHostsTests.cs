@@ -45,6 +45,28 @@ public sealed class AllHostsTests
     }
 
     [Fact]
+    public async Task Directory_lists_only_the_requested_Compose_project()
+    {
+        await using var node = await HttpNode.Start();
+        await node.Node.Create("blue", "10.1.0.0/16", ("parent", "eth0"));
+        foreach (var project in new[] { "shop", "blog" })
+        {
+            await node.Node.AssertSuccess<EndpointReply>(
+                new JoinEndpointCommand("blue", node.Host.Container(project), project, null, null, "eth0")
+                {
+                    Names = new() { Project = project },
+                }
+            );
+        }
+
+        await Eventually.True(() => node.Node.Context.ReadModels.Directory.Current.Count == 2, "they are published");
+        var listed = await node.Http.GetStringAsync("/v1/directory/endpoints?project=shop");
+
+        Assert.Contains("shop", listed, StringComparison.Ordinal);
+        Assert.DoesNotContain("blog", listed, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Docker_names_are_shown_and_accepted_while_JSON_keeps_the_generated_names()
     {
         await using var node = await HttpNode.Start();

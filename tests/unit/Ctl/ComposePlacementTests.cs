@@ -31,6 +31,13 @@ public sealed class ComposePlacementTests
     }
 
     [Theory]
+    [InlineData("services: {a: {depends_on: {b: {condition: service_started}}}, b: {}}", "a", true)]
+    [InlineData("services: {a: {}}", "b", false)]
+    [InlineData("services: {a: {depends_on: {b: {condition: service_started, required: false}}}}", "a", false)]
+    public void Inactive_services_are_needed_only_if_something_names_one(string file, string name, bool isComplete) =>
+        Assert.Equal(isComplete, Place(file).Project.IsComplete([name]));
+
+    [Theory]
     [InlineData("services: {a: {x-hosts: h9}}", "no host 'h9'. Use h1, h2, h3 or all")]
     [InlineData("services: {a: {x-hosts: h1}, b: {}}", "service b has no hosts")]
     [InlineData("{x-hosts: h1, services: {a: {x-hosts: []}}}", "service a has no hosts")]
