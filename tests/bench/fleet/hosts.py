@@ -41,18 +41,22 @@ class Host:
 
     def configure(self, seeds: list["Host"], has_docker_plugin: bool, docker_api: str = "",
                   has_discovery: bool = False) -> None:
-        settings = {
+        """Without seeds, the host is standalone until 'cluster init' or 'cluster join'."""
+        settings: dict[str, Any] = {
             "host.name": self.name,
             "docker.enabled": "on" if has_docker_plugin else "off",
             "docker.socket": str(self.docker_socket),
             "docker.api": docker_api,
-            "cluster.bind": self.address,
-            "cluster.seeds": [f"{seed.address}:4053" for seed in seeds],
-            "cluster.registry": self is seeds[0],
-            "security.tls.ca": f"{self._certificates}/ca.pem",
-            "security.tls.certificate": f"{self._certificates}/{self.name}.pem",
-            "security.tls.key": f"{self._certificates}/{self.name}.key",
         }
+        if seeds:
+            settings |= {
+                "cluster.bind": self.address,
+                "cluster.seeds": [f"{seed.address}:4053" for seed in seeds],
+                "cluster.registry": self is seeds[0],
+                "security.tls.ca": f"{self._certificates}/ca.pem",
+                "security.tls.certificate": f"{self._certificates}/{self.name}.pem",
+                "security.tls.key": f"{self._certificates}/{self.name}.key",
+            }
         if has_discovery:
             settings["discovery.socket"] = str(self.discovery_socket)
         self._config.write_text("".join(f"ipvland.{key} = {json.dumps(value)}\n" for key, value in settings.items()))
@@ -122,10 +126,12 @@ class Host:
             raise RequestFailed(f"{self.name} {path}: {text}")
         return json.loads(text)
 
+    def read_cpu_seconds(self) -> float:
+        return time.clock_gettime((~self.pid << 3) | CPUCLOCK_SCHED)  # as clock_getcpuclockid(3), which Python lacks
+
     def read_counters(self) -> tuple[float, float, int]:
         """Returns the current time, the daemon's CPU seconds and the bytes that the host has sent."""
-        cpu_clock = (~self.pid << 3) | CPUCLOCK_SCHED  # as clock_getcpuclockid(3), which Python lacks
-        return time.monotonic(), time.clock_gettime(cpu_clock), self._read("net/dev", r"eth0:\s*(?:\d+\s+){8}(\d+)")
+        return time.monotonic(), self.read_cpu_seconds(), self._read("net/dev", r"eth0:\s*(?:\d+\s+){8}(\d+)")
 
     def read_gauges(self) -> dict[str, float]:
         return {
