@@ -71,6 +71,9 @@ public sealed record HandOverEndpoint(Stamp Stamp, Sandbox Sandbox, LinkName Lin
 {
     /// <summary>If set, the command only replaces the ports of a link that has been handed over.</summary>
     public PortList? Published { get; init; }
+
+    /// <inheritdoc cref="EndpointHandedOver.Mac"/>
+    public string? Mac { get; init; }
 }
 
 /// <summary>Sets the names of a link that was handed to a container runtime. Other endpoints are unaffected.</summary>

@@ -180,7 +180,9 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
             ),
             (HandOverEndpoint { Published: not null }, _) => Accept(),
             (HandOverEndpoint c, EndpointStage.Joined) when state.Sandbox == c.Sandbox => Accept(),
-            (HandOverEndpoint c, _) => Accept(new EndpointHandedOver(c.Stamp, c.Sandbox, c.Link, c.HasDefault)),
+            (HandOverEndpoint c, _) => Accept(
+                new EndpointHandedOver(c.Stamp, c.Sandbox, c.Link, c.HasDefault) { Mac = c.Mac }
+            ),
             (NameEndpoint { Names.IsEmpty: false } c, EndpointStage.Joined)
                 when state.IsHandedOver && state.Names != c.Names => Accept(
                 new EndpointHandedOver(c.Stamp, state.Sandbox!, state.Interface, state.HasDefault) { Names = c.Names }
@@ -269,6 +271,7 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                 Spec = state.Spec with
                 {
                     Bandwidth = null,
+                    Mac = e.Mac ?? state.Spec.Mac,
                     Published = e.Published == PortList.None ? null : e.Published ?? state.Spec.Published,
                 },
                 // Only Docker has links handed over.

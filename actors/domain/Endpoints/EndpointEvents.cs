@@ -85,6 +85,10 @@ public sealed record EndpointHandedOver(Stamp Stamp, Sandbox Sandbox, LinkName L
     /// <summary>The new published ports, or null to keep the current ones.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public PortList? Published { get; init; }
+
+    /// <summary>The MAC address that replaces a temporary one, or null to keep the current one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Mac { get; init; }
 }
 
 /// <summary>The link's SLAAC addresses changed.</summary>

@@ -15,6 +15,9 @@ public sealed record MacRequest(NetworkId Network, EndpointId Endpoint, string? 
 
     /// <summary>Whether the join replaces an endpoint with the same name whose container is gone.</summary>
     public bool MustBeNew { get; init; }
+
+    /// <summary>Whether the endpoint has a temporary address, which it keeps if no other can be chosen.</summary>
+    public bool ReplacesTemporary { get; init; }
 }
 
 /// <summary>Refuses a fixed MAC address that is in use. An IP address in use has the same code.</summary>
@@ -81,6 +84,14 @@ public static class MacRules
             mac == GetUnique(endpoint.Endpoint, network)
             || endpoint.Addresses.Any(a => mac == DeriveTemporary(network, a.Address.ToString()))
         );
+
+    /// <summary>
+    /// Returns whether an endpoint has a temporary address on which nothing depends yet: neither a link nor a lease.
+    /// </summary>
+    public static bool CanReplace(EndpointState endpoint, NetworkSpec? network) =>
+        endpoint.Stage == EndpointStage.Created
+        && network is { HasOwnMacs: true, UsesDhcp: false }
+        && IsTemporary(endpoint, network);
 
     /// <summary>Returns the address of the host's own link, for <c>host_access</c>.</summary>
     public static string ForHost(HostId host, NetworkSpec network) => Derive(host.ToString(), network, "host");

@@ -224,6 +224,7 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
             )
             {
                 Published = request.Published,
+                Mac = request.Mac,
             }
         );
         node.CrashPoint("endpoint-handover.journaled");

@@ -44,6 +44,9 @@ public sealed record HandOver(NetworkId Network, EndpointId Endpoint, Sandbox Sa
 {
     /// <inheritdoc cref="HandOverEndpoint.Published"/>
     public PortList? Published { get; init; }
+
+    /// <inheritdoc cref="EndpointHandedOver.Mac"/>
+    public string? Mac { get; init; }
 }
 
 /// <summary>

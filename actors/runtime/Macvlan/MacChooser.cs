@@ -63,6 +63,8 @@ internal sealed class MacChooser
             return default;
         if (Models.View.Current.Networks.GetValueOrDefault(request.Network) is not { Spec: { } spec } network)
             return (null, AddressAllocator.NotAttached);
+        if (request.ReplacesTemporary)
+            return ((await ChooseNew(request, network, tryHold)).Mac, null);
         if (request.Fixed is { } text)
         {
             var kernel = Models.Kernel.Current.Observed;

@@ -135,7 +135,11 @@ public sealed record HandOverEndpointCommand(EndpointId Endpoint, string Sandbox
     /// </summary>
     public bool PicksDefault { get; init; }
 
-    public override Refusal? CheckLimits() => InputLimits.CheckLength(("sandbox path", Sandbox));
+    /// <summary>The container's identity, if it has just become known. It replaces a temporary MAC address.</summary>
+    public string? Identity { get; init; }
+
+    public override Refusal? CheckLimits() =>
+        InputLimits.CheckLength(("sandbox path", Sandbox), ("container name", Identity));
 
     public override async Task<Result<HandOverReply>> Handle(CommandContext context)
     {
@@ -143,8 +147,12 @@ public sealed record HandOverEndpointCommand(EndpointId Endpoint, string Sandbox
             return CommandContext.EndpointNotFound(Endpoint);
         var sandbox = new Sandbox(Sandbox, 0, context.Node.BootId);
         var claim = new JoinClaim(endpoint.Network, endpoint.Name, sandbox) { Ports = endpoint.Spec.Published };
-        var result = await context.Admission.Run(claim, mac: null, _ =>
-            context.AskNetwork(new HandOver(endpoint.Network, endpoint.Endpoint, sandbox, PicksDefault))
+        var mac =
+            Identity is not null && MacRules.CanReplace(endpoint, context.Models.GetSpec(endpoint.Network))
+                ? new MacRequest(endpoint.Network, Endpoint, Fixed: null, Identity) { ReplacesTemporary = true }
+                : null;
+        var result = await context.Admission.Run(claim, mac, admitted =>
+            context.AskNetwork(new HandOver(endpoint.Network, Endpoint, sandbox, PicksDefault) { Mac = admitted.Mac })
         );
         if (result.Refused is { } refused)
             return refused;

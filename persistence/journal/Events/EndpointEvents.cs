@@ -118,7 +118,7 @@ internal sealed class EndpointEvents : StreamEvents<EndpointEvents, EndpointEven
             { Published: { } ports } => $"publishing {ports}",
             _ => $"link {e.Link} handed to the container runtime for "
                 + $"{e.Sandbox.Path}{(e.HasDefault ? ", with the default route" : "")} (kernel boot "
-                + $"{e.Sandbox.BootId})",
+                + $"{e.Sandbox.BootId}){(e.Mac is null ? "" : $", MAC address {e.Mac}")}",
         };
 
     private static IEnumerable<string> RequireJoined(EndpointEvent e, EndpointState state, string stream) =>

@@ -113,6 +113,7 @@ internal static partial class EndpointsMapping
         )
         {
             Published = p.Unpublished ? PortList.None : ParsePorts(p.Published),
+            Mac = ReadMac(p.Mac),
             Names = ToDomain(p.Names),
         };
     }

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using IpvlanActors.Tests.Lab.Dhcp;
 using IpvlanActors.Tests.Lab.Docker;
 using IpvlanActors.Tests.Lab.Support;
@@ -130,18 +131,55 @@ public sealed class MacvlanDockerTests(DockerHostFixture fixture) : DockerHostTe
     }
 
     [DockerFact]
-    public async Task Unidentified_containers_get_their_own_MAC_addresses_back_when_they_start_alone()
+    public async Task Containers_that_dockerd_starts_together_keep_their_MAC_and_link_local_addresses()
     {
+        const string Options = "--network lan --restart always --sysctl net.ipv6.conf.all.disable_ipv6=0";
+        string[] containers = ["web", "db", "job"];
         await Docker.RunChecked($"network create -d ipvland --ipam-driver ipvland {Vlan} -o link=macvlan lan");
+        foreach (var container in containers)
+            await Docker.RunChecked($"run -d --name {container} {Options} {Shell}");
+        var before = await Task.WhenAll(containers.Select(Describe));
+        Assert.All(before, addresses => Assert.Matches("^6e:.* fe80::6c", addresses));
+
+        await Docker.Stop();
+        await Docker.Start();
+        await AssertUnchanged();
+
+        await Docker.PowerOff();
+        await Docker.Start();
+        await AssertUnchanged();
+
+        async Task AssertUnchanged()
+        {
+            Assert.Equal(before, await Task.WhenAll(containers.Select(Describe)));
+            var listed = await Docker.RunChecked(
+                "inspect -f [{{.NetworkSettings.Networks.lan.MacAddress}}] web db job"
+            );
+            Assert.Contains("[]", listed, StringComparison.Ordinal); // At least one was identified only at Join.
+            Assert.DoesNotContain("[6a:", listed, StringComparison.Ordinal);
+            foreach (var container in containers)
+                Assert.True(await Docker.CanPing(container, "192.168.20.1"));
+        }
+
+        async Task<string> Describe(string container) =>
+            $"{await Docker.GetMac(container)} "
+            + Regex.Match(await Docker.RunChecked($"exec {container} /bin/ip -6 address"), "fe80::[0-9a-f:]+");
+    }
+
+    [DhcpDockerFact]
+    public async Task Doctor_reports_leases_of_unidentified_containers_and_a_restart_restores_their_MAC_addresses()
+    {
+        await using var server = new DhcpLan(Router);
+        await server.StartDnsmasq();
+        await Docker.RunChecked(
+            "network create -d ipvland --ipam-driver null -o parent=eth0 -o link=macvlan -o addresses=dhcp lan"
+        );
         await Docker.RunChecked($"run -d --name web --network lan --restart always {Shell}");
         await Docker.RunChecked($"run -d --name db --network lan --restart always {Shell}");
         var before = await Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("db"));
 
         await Docker.Stop();
         await Docker.Start();
-        Assert.Contains(await Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("db")), mac =>
-            mac.StartsWith("6a:", StringComparison.Ordinal)
-        );
         await Eventually.Holds(
             async () => Assert.Matches("container (web|db) has the temporary MAC", (await Host.Ctl.Run("doctor")).Out),
             20,

@@ -185,11 +185,9 @@ public sealed class ContainerIdentityTests : DockerPluginTestBase
         await StartWithLease(("link", "macvlan"));
         await Name('1', "web");
 
-        Assert.Contains(
-            "container web has the temporary MAC address 6a:",
-            Assert.Single(DockerChecks.CheckMacAddresses(Node.View)).Text,
-            StringComparison.Ordinal
-        );
+        var warning = Assert.Single(DockerChecks.CheckMacAddresses(Node.View));
+        Assert.Contains("container web has the temporary MAC address 6a:", warning.Text, StringComparison.Ordinal);
+        Assert.Contains("dhcp_name=web", warning.Advice, StringComparison.Ordinal);
     }
 
     private async Task<FakeEngine> StartEngine(TimeSpan timeout)

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text;
 using System.Text.Json;
 using IpvlanActors.Api.Docker;
 using IpvlanActors.Daemon.Runtimes.Docker;
@@ -35,6 +36,7 @@ internal sealed class FakeEngine : IAsyncDisposable
     private readonly string _root = Directory.CreateTempSubdirectory("docker").FullName;
     private readonly FakeNode _server;
     private readonly string _network;
+    private FileStream? _store;
 
     private FakeEngine(FakeNode server, string network)
     {
@@ -79,8 +81,30 @@ internal sealed class FakeEngine : IAsyncDisposable
         }
     }
 
+    /// <summary>Creates or extends the network database, and keeps it locked as dockerd does.</summary>
+    public void AppendToStore(string content)
+    {
+        var directory = Directory.CreateDirectory(Path.Combine(_root, "network", "files")).FullName;
+        _store ??= new(Path.Combine(directory, "local-kv.db"), FileMode.CreateNew, FileAccess.Write, FileShare.None);
+        _store.Write(Encoding.UTF8.GetBytes(content));
+        _store.Flush();
+    }
+
+    /// <summary>Stores an endpoint as dockerd does after CreateEndpoint.</summary>
+    public void StoreEndpoint(string id, string container, string? mac = null)
+    {
+        var key = $"docker/network/v1.0/endpoint/{_network}/{id}/";
+        var link = mac is null ? "{}" : $$"""{"mac":"{{mac}}"}""";
+
+        // An inner page of the tree has the key without its value.
+        AppendToStore($"{key}{key}\u0007\0\0\0\0\0\0\0");
+        AppendToStore($$"""{"ep_iface":{{link}},"id":"{{id}}","name":"{{container}}"}""");
+    }
+
     public async ValueTask DisposeAsync()
     {
+        if (_store is not null)
+            await _store.DisposeAsync();
         Api.Dispose();
         await _server.DisposeAsync();
         Directory.Delete(_root, recursive: true);

@@ -113,5 +113,6 @@ internal static partial class EventSamples
         NetworkDetached 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1001
         EndpointCreated 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1210e0e1e2e3e4e5e6e7e8e9eaebecedeeef1a10c0c1c2c3c4c5c6c7c8c9cacbcccdcecf22037765626a1136653a30303a30303a30303a30303a3031
         AddressReleased 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf12040a0100021a10e0e1e2e3e4e5e6e7e8e9eaebecedeeef2208646f636b65722f612a1136653a30303a30303a30303a30303a3031
+        EndpointHandedOver 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf12070a022f6e1a01621a0469762d312001421136653a30303a30303a30303a30303a3031
         """.Split('\n');
 }

@@ -276,6 +276,7 @@ internal static partial class EventSamples
         new NetworkDetached(At) { IsRemoved = true },
         new EndpointCreated(At, Endpoint, Network, "web", []) { Mac = "6e:00:00:00:00:01" },
         new AddressReleased(At, Ip.Parse("10.1.0.2"), Endpoint) { Identity = "docker/a", Mac = "6e:00:00:00:00:01" },
+        new EndpointHandedOver(At, new("/n", 0, "b"), LinkName.Parse("iv-1"), true) { Mac = "6e:00:00:00:00:01" },
     ];
 
     private static VlanId Vlan(int number) =>

@@ -30,11 +30,12 @@ internal static class DockerChecks
         from endpoint in view.Endpoints.Values
         let spec = view.Networks.GetValueOrDefault(endpoint.Network)?.Spec
         where endpoint.IsHandedOver && spec is { HasOwnMacs: true } && MacRules.IsTemporary(endpoint, spec)
+        let name = endpoint.Names.GetDisplayName(endpoint.Name)
         select CheckResult.Warning(
-            $"container {endpoint.Names.GetDisplayName(endpoint.Name)} has the temporary MAC address "
-                + $"{endpoint.Spec.Mac}, because ipvland could not tell which container was starting",
-            "Give it a fixed MAC address, or restart it alone to get its usual one. Then restart any container that "
-                + "shares its network."
+            $"container {name} has the temporary MAC address {endpoint.Spec.Mac}, because ipvland could not tell "
+                + "which container was starting",
+            "Restart it alone to get its usual one, and then any container that shares its network. To prevent this, "
+                + $"give it a fixed MAC address or the network driver option dhcp_name={name}."
         );
 
     public static IEnumerable<HealthCondition> CheckPublishedPorts(HostView view) =>

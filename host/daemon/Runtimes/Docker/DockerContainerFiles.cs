@@ -17,6 +17,14 @@ internal sealed class DockerContainerFiles(string cache)
 
     private volatile string _root = File.Exists(cache) ? File.ReadAllText(cache) : "";
 
+    /// <summary>The path of the <see cref="DockerEndpointStore"/>, or null if this process cannot see it.</summary>
+    public string? EndpointStore =>
+        _root is { Length: > 0 } root
+        && Path.Combine(root, "network/files/local-kv.db") is var path
+        && File.Exists(path)
+            ? path
+            : null;
+
     /// <summary>Records the data directory that dockerd reports.</summary>
     public async Task Locate(DockerApi api)
     {
@@ -103,5 +111,6 @@ internal sealed record StoredContainer(
 internal sealed record StoredState(bool Running, bool Restarting, int? ExitCode);
 
 [JsonSerializable(typeof(StoredContainer))]
+[JsonSerializable(typeof(StoredEndpoint))]
 [JsonSerializable(typeof(DockerHostConfig))]
 internal sealed partial class StoredJson : JsonSerializerContext;

@@ -35,7 +35,7 @@ internal sealed class DockerPlugin
     )
     {
         (_starting, _requestResync) = (starting, requestResync);
-        _networks = new(commands, models, _pools, version, new(starting), deferred, requestResync)
+        _networks = new(commands, models, _pools, version, starting, deferred, requestResync)
         {
             IsMirroring = isMirroring,
         };

@@ -21,7 +21,7 @@ internal sealed class NetworkDriver(
     IClusterModels models,
     PendingPools pools,
     DockerVersion version,
-    DockerLeases leases,
+    StartingContainers? starting,
     DeferredNetworks? deferred,
     Action requestResync
 )
@@ -35,6 +35,8 @@ internal sealed class NetworkDriver(
 
     /// <summary>The networks that Docker is creating. Until they are bound, a mirror could take their place.</summary>
     private readonly ConcurrentDictionary<NetworkId, byte> _creating = [];
+
+    private readonly DockerLeases _leases = new(starting);
 
     /// <summary>Whether <c>docker.auto-create</c> is on.</summary>
     public bool IsMirroring { get; init; }
@@ -370,9 +372,14 @@ internal sealed class NetworkDriver(
             throw Refuse(conflict.Code, $"{conflict.Text} {GetIpamConflictAdvice(state.Spec.Name)}");
         }
 
-        // dockerd rejects a response that repeats a value from its request.
         var endpoint = reply.Match(created => created.Endpoint, refused => throw new RefusedException(refused));
-        var chosen = endpoint.GetMac(state.Spec);
+
+        // dockerd would set a MAC address from this response on the link, and so undo its replacement at Join.
+        var isDeferred =
+            mac is null && MacRules.CanReplace(endpoint, state.Spec) && starting?.CanIdentifyAtJoin == true;
+        var chosen = isDeferred ? null : endpoint.GetMac(state.Spec);
+
+        // dockerd rejects a response that repeats a value from its request.
         var link = given is null && chosen is not null ? new JsonObject { ["MacAddress"] = chosen } : [];
         foreach (var address in endpoint.Addresses.Where(a => usesDhcp && (a.Address.IsV4 || command.Ip6 is null)))
             link[address.Address.IsV4 ? "Address" : "AddressIPv6"] = address.ToString();
@@ -399,7 +406,7 @@ internal sealed class NetworkDriver(
             && known.Endpoint == network.FindReservation(ip)
             && DockerLeases.ReadName(call) is null
             ? (known.Identity, null)
-            : await leases.Identify(call);
+            : await _leases.Identify(call);
     }
 
     /// <returns>The endpoint's default_route driver option, or null to use the network's setting.</returns>
@@ -441,9 +448,14 @@ internal sealed class NetworkDriver(
 
     private async Task<JsonObject> Join(EndpointCall call)
     {
+        var id = ToEndpointId(call.EndpointID);
+        var needsIdentity =
+            models.View.Current.Endpoints.GetValueOrDefault(id) is { } endpoint
+            && MacRules.CanReplace(endpoint, models.GetSpec(endpoint.Network));
         var reply = await commands.SendOrThrow(
-            new HandOverEndpointCommand(ToEndpointId(call.EndpointID), call.SandboxKey ?? "")
+            new HandOverEndpointCommand(id, call.SandboxKey ?? "")
             {
+                Identity = needsIdentity ? starting?.IdentifyAtJoin(call.EndpointID) : null,
                 PicksDefault = version.PicksDefaultRoute,
             }
         );

@@ -28,6 +28,8 @@ internal sealed class StartingContainers(DockerApi api, DockerContainerFiles fil
     /// <summary>How long an idle dockerd may take to respond to a request that waits for no lock.</summary>
     public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
+    public bool CanIdentifyAtJoin => files.EndpointStore is not null;
+
     /// <summary>Reports that a new dockerd process has loaded the plugin.</summary>
     public void OnActivated() => _startup = WaitForApi();
 
@@ -66,6 +68,29 @@ internal sealed class StartingContainers(DockerApi api, DockerContainerFiles fil
             {
                 return true;
             }
+        }
+    }
+
+    /// <summary>
+    /// Returns the identity of the container that a Join call is for. Returns null if it cannot be read, or if dockerd
+    /// has a MAC address for the endpoint, which it would set on the link.
+    /// </summary>
+    /// <param name="endpoint">Docker's ID for the endpoint.</param>
+    public string? IdentifyAtJoin(string endpoint)
+    {
+        try
+        {
+            return
+                files.EndpointStore is { } path
+                && DockerEndpointStore.Find(path, endpoint) is { Name: { } name, Interface.Mac: null }
+                && NameSyntax.IsValid(name)
+                ? ContainerIdentity.OfDocker(name)
+                : null;
+        }
+        catch (Exception e) when (IsQueryFailure(e))
+        {
+            log.Info("failed to identify the container that joins a network: {Cause}", e.Message);
+            return null;
         }
     }
 
