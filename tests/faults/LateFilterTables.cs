@@ -36,6 +36,8 @@ internal sealed class LateFilterTables(IFilterTables tables) : IFilterTables
     public KernelFault? Apply(IReadOnlyCollection<Quarantine> quarantines, bool keepsOthers) =>
         Locked(() => tables.Apply(quarantines, keepsOthers));
 
+    public ISharedGroups? OpenSharedGroups(HostId host, bool creates) => null;
+
     public KernelFault? Probe() => Locked(tables.Probe);
 
     public bool HasLostConnections() => Locked(tables.HasLostConnections);

@@ -6,6 +6,8 @@ LAB_PROGRAM=tests/lab/bin/Release/net11.0/IpvlanActors.Tests.Lab.dll
 # Tunnels over IPv6 need cls_bpf, and packet loss needs nft_numgen.
 # shellcheck disable=SC2153 # defined in host/setup.sh
 LAB_MODULES="$TUNNEL_MODULES $NAT_MODULES $ENCRYPTION_MODULES act_pedit act_csum sch_tbf act_police cls_bpf nft_numgen"
+# The policy filters of many containers share groups through this one.
+LAB_MODULES+=" xt_bpf"
 # The rules of ufw and firewalld need these.
 LAB_MODULES+=" nft_limit nft_log nf_log_syslog xt_limit xt_LOG xt_hl ip6t_rt ipt_REJECT ip6t_REJECT udp_diag"
 # br_netfilter changes every bridge of its kernel, so only the tests of host profiles load it.

@@ -85,7 +85,7 @@ public sealed class AddressScopes(PolicyInput input)
 
     /// <summary>
     /// Returns the addresses whose records the kernel keeps apart from those of other machines. Only an audited L2
-    /// network stands for its endpoints, because each of its joins changes the filters anyway.
+    /// network stands for its endpoints, because each of its joins changes a group anyway.
     /// </summary>
     internal PeerSet GetClusterAddresses(IpFamily family, PeerIndex index)
     {
@@ -102,7 +102,8 @@ public sealed class AddressScopes(PolicyInput input)
     }
 
     /// <summary>An endpoint holds its addresses whether or not it is joined.</summary>
-    private static PeerQuery SelectAll(NetworkId network) => new(PeerTerm.Of(network), "all", static (_, _) => true);
+    private static PeerQuery SelectAll(NetworkId network) =>
+        new(PeerTerm.Of(network), "all", static (_, _) => true) { IsShareable = true };
 
     private static List<AddressRange> Except(IEnumerable<Prefix> all, IEnumerable<Prefix> excluded)
     {

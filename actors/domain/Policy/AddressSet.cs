@@ -12,8 +12,9 @@ public sealed record AddressSet
     /// <summary>Combines the ranges of one family, and ignores the others.</summary>
     public static AddressSet Create(IpFamily family, IEnumerable<AddressRange> ranges)
     {
-        var merged = new List<AddressRange>();
-        foreach (var range in ranges.Where(r => r.First.Family == family).OrderBy(r => r.First))
+        var (sorted, merged) = (ranges.Where(r => r.First.Family == family).ToList(), new List<AddressRange>());
+        sorted.Sort(static (a, b) => a.First.CompareTo(b.First));
+        foreach (var range in sorted)
         {
             if (merged is not [.., var last] || (range.First > last.Last && range.First.Previous() != last.Last))
                 merged.Add(range);

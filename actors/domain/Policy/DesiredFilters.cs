@@ -102,7 +102,7 @@ public sealed class DesiredFilters(PolicyCompiler compiler)
             && (
                 enforced.Contains(network.Network)
                 || CanForge()
-                || (restricted.Any() && compiler.GetNames(network.Network).Any(rules.NetworksWithMembers.Contains))
+                || (restricted.Any() && compiler.GetNames(network.Network).Any(rules.SelectsMembersOf))
                 || (spec.HasNat && restricted.Any(n => n.Value.HasHostAccess))
             );
 

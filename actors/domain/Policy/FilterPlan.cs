@@ -35,21 +35,25 @@ public sealed class FilterPlan
     public long Comparisons => _index.Comparisons;
 
     /// <param name="recompiles">Whether to drop all results, including those that no endpoint needs any more.</param>
+    /// <param name="sharesGroups">Whether the members of shareable groups concern no single container.</param>
     /// <returns>The host's endpoints whose filters may have changed, including removed ones.</returns>
     public HashSet<EndpointId> Update(
         PolicyInput input,
         EndpointDirectory directory,
         HostView view,
-        bool recompiles = false
+        bool recompiles = false,
+        bool sharesGroups = false
     )
     {
         var (seen, seenPods, seenMembers) = (_seen, _index.Workloads.Pods, _index.Members);
         var peers = _index.Update(directory.All, directory.ChangedSince(seen.Directory), input.Workloads);
         _seen = (directory, view, _index.NamedPortsVersion);
         HashSet<EndpointId> changed = [.. view.Endpoints.ChangedSince(seen.View.Endpoints)];
-        if (recompiles || seen.NamedPorts != _seen.NamedPorts || HasNewRules(input) || HasNewNetworks(seen.View))
+        recompiles |= seen.NamedPorts != _seen.NamedPorts || HasNewInput(input) || HasNewNetworks(seen.View);
+        if (recompiles || input.Rules != Compiler.Input.Rules)
         {
-            (_desired, _remote, _remoteList, _mayHaveUnusedGroups) = (new(new(input, _index)), null, null, true);
+            _desired = new(recompiles ? new(input, _index) : Compiler.WithRules(input));
+            (_remote, _remoteList, _mayHaveUnusedGroups) = (null, null, true);
             _local.Clear();
             changed.UnionWith(view.Endpoints.Keys);
             return changed;
@@ -65,7 +69,11 @@ public sealed class FilterPlan
             _local.Remove(endpoint);
 
         // These need no compilation.
-        if (_index.Members.Groups.ChangedSince(seenMembers.Groups).ToHashSet() is { Count: > 0 } groups)
+        var groups = _index
+            .Members.Groups.ChangedSince(seenMembers.Groups)
+            .RemoveAll(g => sharesGroups && g.IsShareable)
+            .ToHashSet();
+        if (groups.Count > 0)
             changed.UnionWith(FindLocal(planned => Array.Exists(planned.Groups, groups.Contains)));
         return changed;
     }
@@ -118,11 +126,12 @@ public sealed class FilterPlan
         _mayHaveUnusedGroups = false;
     }
 
-    private bool HasNewRules(PolicyInput input)
+    /// <summary>Compares everything but the rules, endpoints and pods.</summary>
+    private bool HasNewInput(PolicyInput input)
     {
         var (last, workloads) = (Compiler.Input, input.Workloads);
         return !ReferenceEquals(input.Networks, last.Networks)
-            || (input.Rules, input.Names, input.Host) != (last.Rules, last.Names, last.Host)
+            || (input.Names, input.Host) != (last.Names, last.Host)
             || (workloads.Network, workloads.IsLoading) != (last.Workloads.Network, last.Workloads.IsLoading)
             || workloads.Policies != last.Workloads.Policies
             || !input.HostAddresses.SequenceEqual(last.HostAddresses)

@@ -97,6 +97,9 @@ public sealed record ContainerFilter(NetworkId Network, EndpointId Endpoint, San
     /// <summary>Whether the members that a previous process installed remain, because some peers are unknown.</summary>
     public bool KeepsPeers { get; init; }
 
+    /// <summary>Whether it looks up shareable groups in <see cref="ISharedGroups"/>, and lists no members.</summary>
+    public bool SharesGroups { get; init; }
+
     /// <summary>The name that the link will have, or null if a container runtime chooses it.</summary>
     public LinkName? Link { get; init; }
 
@@ -111,6 +114,15 @@ public sealed record ContainerFilter(NetworkId Network, EndpointId Endpoint, San
 
     /// <summary>Null unless the endpoint is a closed one of Docker.</summary>
     public ResolverBlock? Resolver { get; init; }
+
+    /// <summary>Returns the form that no change of a shareable group affects.</summary>
+    public ContainerFilter ToShared() =>
+        this with
+        {
+            SharesGroups = Members.Groups.Keys.Any(id => id.IsShareable),
+            Members = Members.WithShared(GroupMembers.None),
+            Dns = Dns is { } dns ? dns with { Members = dns.Members.WithShared(GroupMembers.None) } : null,
+        };
 }
 
 /// <summary>The desired contents of the host's table.</summary>
@@ -179,6 +191,15 @@ public sealed record FilterResult(KernelFault? Fault)
     public KernelFault? TrackingFault { get; init; }
 }
 
+/// <summary>One copy of the members of shareable groups, which the tables of all containers can read.</summary>
+public interface ISharedGroups
+{
+    /// <summary>Writes the difference from the last members, and returns the error or null.</summary>
+    /// <param name="keepsPeers">See <see cref="ContainerFilter.KeepsPeers"/>.</param>
+    /// <param name="keepsOthers">Whether unlisted groups remain, because an outdated table may use them.</param>
+    KernelFault? Update(GroupMembers members, bool keepsPeers, bool keepsOthers);
+}
+
 /// <summary>Writes and reads the nftables tables that enforce network policy. Not thread-safe.</summary>
 public interface IFilterTables : IDisposable
 {
@@ -191,6 +212,10 @@ public interface IFilterTables : IDisposable
     /// <summary>Replaces the quarantines, and returns the error or null.</summary>
     /// <param name="keepsOthers">Whether those that a previous process installed remain.</param>
     KernelFault? Apply(IReadOnlyCollection<Quarantine> quarantines, bool keepsOthers);
+
+    /// <summary>Returns the shared groups, or null if there are none or the system does not allow them.</summary>
+    /// <param name="creates">Whether to create them unless a previous process has.</param>
+    ISharedGroups? OpenSharedGroups(HostId host, bool creates);
 
     /// <summary>Writes a sample of a closed container's tables in a temporary namespace.</summary>
     /// <returns>The error, or null if the kernel accepts them.</returns>

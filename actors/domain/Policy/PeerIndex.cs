@@ -96,7 +96,7 @@ public sealed class PeerIndex(IEnumerable<DirectoryEntry> endpoints, Workloads w
         if (all.Count == 0)
             return null;
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', all.Keys)));
-        var id = new GroupId(BinaryPrimitives.ReadUInt128BigEndian(hash));
+        var id = new GroupId(BinaryPrimitives.ReadUInt128BigEndian(hash), all.Values.Any(q => q.IsShareable));
         if (_groups.ContainsKey(id))
             return id;
         Load();

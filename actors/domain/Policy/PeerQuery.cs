@@ -44,9 +44,15 @@ internal enum PeerTermKind : byte
 /// <param name="Condition">Describes <paramref name="Matches"/>. Equal texts must mean equal conditions.</param>
 internal sealed record PeerQuery(PeerTerm Term, string Condition, Func<IndexedPeer, Ip, bool> Matches)
 {
+    /// <summary>Whether a rule or a closed network asks for all endpoints of an L2 network.</summary>
+    public bool IsShareable { get; init; }
+
     /// <summary>Selects the joined endpoints of a network, or those with a name or label.</summary>
     public static PeerQuery Joined(NetworkId network, string? member = null) =>
-        new(PeerTerm.Of(network, member), "joined", static (peer, _) => peer.Endpoint.IsJoined);
+        new(PeerTerm.Of(network, member), "joined", static (peer, _) => peer.Endpoint.IsJoined)
+        {
+            IsShareable = member is null,
+        };
 
     /// <summary>Adds a condition.</summary>
     public PeerQuery And(string condition, Func<IndexedPeer, Ip, bool> matches) =>

@@ -6,7 +6,10 @@ namespace IpvlanActors.Domain.Policy;
 /// Identifies a group of endpoints by a hash of its selectors, so it stays the same when its members change and across
 /// restarts.
 /// </summary>
-public readonly record struct GroupId(UInt128 Hash) : IComparable<GroupId>
+/// <param name="IsShareable">
+/// Whether it includes a whole network, so that each join there changes it. See <see cref="ISharedGroups"/>.
+/// </param>
+public readonly record struct GroupId(UInt128 Hash, bool IsShareable = false) : IComparable<GroupId>
 {
     public int CompareTo(GroupId other) => Hash.CompareTo(other.Hash);
 
@@ -20,6 +23,16 @@ public sealed record GroupMembers(SortedMap<GroupId, SortedMap<Ip, bool>> Groups
 
     public GroupMembers Restrict(IEnumerable<GroupId> groups) =>
         new(groups.Select(id => KeyValuePair.Create(id, Groups[id])).ToSortedMap());
+
+    /// <summary>Takes the addresses of each shareable group from other members. Any that they lack is empty.</summary>
+    public GroupMembers WithShared(GroupMembers shared) =>
+        new(
+            Groups.SetItems(
+                from id in Groups.Keys
+                where id.IsShareable
+                select KeyValuePair.Create(id, shared.Groups.GetValueOrDefault(id) ?? SortedMap<Ip, bool>.Empty)
+            )
+        );
 
     /// <summary>Compares each group's addresses by reference, because they are replaced only by a change.</summary>
     public bool Equals(GroupMembers? other) => other is not null && Groups.ChangedSince(other.Groups).IsEmpty;
@@ -50,6 +63,12 @@ public sealed record PeerSet(AddressSet Fixed, GroupId? Group = null, GroupId? E
 /// <summary>Allows the connections of these peers to these destination ports.</summary>
 public sealed record Grant(PeerSet Peers, PortSet Ports)
 {
+    /// <summary>
+    /// Identifies the endpoints and the direction, or is null. With it, the peers determine the ports and the reverse,
+    /// so a large set of either can keep its name when a rule changes.
+    /// </summary>
+    public string? Origin { get; init; }
+
     public bool Allows(Ip peer, PortRange ports, GroupMembers members) =>
         Ports.Contains(ports) && Peers.Contains(peer, members);
 }

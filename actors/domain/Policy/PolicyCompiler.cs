@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using IpvlanActors.Domain.Endpoints;
 
 namespace IpvlanActors.Domain.Policy;
@@ -57,7 +58,8 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
 
     private readonly ILookup<string, NetworkId> _networks = input.Names.ToLookup(n => n.Name, n => n.Network);
     private readonly ILookup<NetworkId, string> _names = input.Names.ToLookup(n => n.Network, n => n.Name);
-    private readonly Dictionary<string, DirectionFilter> _directions = [];
+    private readonly Dictionary<string, Direction> _directions = [];
+    private readonly Dictionary<string, List<Grant>> _grants = [];
     private readonly Dictionary<IpFamily, (PeerSet Closed, PeerSet Audited, PeerSet Cluster)> _peers = [];
 
     public PolicyCompiler(PolicyInput input)
@@ -75,7 +77,7 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
     /// <summary>The groups that further results may name without requesting them from the index.</summary>
     internal IEnumerable<GroupId> Groups =>
         _directions
-            .Values.SelectMany(direction => direction.Groups)
+            .Values.SelectMany(direction => direction.Filter.Groups)
             .Concat(_peers.Values.SelectMany(p => p.Closed.Groups.Concat(p.Audited.Groups).Concat(p.Cluster.Groups)));
 
     private PodGrants Pods => field ??= new(index, [.. PodNetworks]);
@@ -86,6 +88,22 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
 
     /// <summary>Returns whether NetworkPolicies apply to a network's pods.</summary>
     public bool IsPodNetwork(NetworkId network) => PodNetworks.Contains(network);
+
+    /// <summary>Returns a compiler for other rules. It keeps the results that they do not affect.</summary>
+    internal PolicyCompiler WithRules(PolicyInput next)
+    {
+        var compiler = new PolicyCompiler(next, index);
+        foreach (var (family, peers) in _peers)
+            compiler._peers[family] = peers;
+        foreach (var (key, direction) in _directions)
+        {
+            var (old, rules) = (GetRules(direction.IsInbound), compiler.GetRules(direction.IsInbound));
+            if (direction.Selectors.TrueForAll(selector => rules.IsUnchanged(selector, old)))
+                compiler._directions[key] = direction;
+        }
+
+        return compiler;
+    }
 
     public EndpointFilter Compile(DirectoryEntry endpoint, FilterPlace place)
     {
@@ -98,7 +116,7 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
         var own = GetOwnAddresses(endpoint).Select(Prefix.Single).Concat(services[true]).ToList();
         var delegated = identities
             .SelectMany(identity => input.Rules.Sources[identity])
-            .SelectMany(s => s.Prefix is { } prefix ? [prefix] : Everything)
+            .SelectMany(rule => rule.To.Prefix is { } prefix ? [prefix] : Everything)
             .Concat(services[false])
             .Except(own)
             .OrderByDescending(p => p.Length)
@@ -221,46 +239,75 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
         var (isInbound, verdict, policies) = isolation;
         if (place == FilterPlace.Masquerade && !isInbound)
             return new([], verdict);
-        var rules = isInbound ? input.Rules.ByTo : input.Rules.ByFrom;
+        var rules = GetRules(isInbound);
         var matched = selectors.FindAll(rules.Contains);
+        var needsName = verdict == FilterVerdict.Deny && !isForwarded;
+        var origin = $"{family} {isInbound} {needsName} {endpoint.Network} {string.Join(' ', matched)}";
         var podKey = policies is null ? "" : Pods.GetKey(endpoint, policies);
-        var key =
-            $"{family} {isInbound} {place} {isForwarded} {endpoint.Network} {endpoint.Names.Pod.Length > 0} {podKey} "
-            + string.Join(' ', matched);
+        var key = $"{place} {endpoint.Names.Pod.Length > 0} {podKey} {origin}";
         if (_directions.TryGetValue(key, out var known))
-            return known;
+            return known.Filter;
         var opening = matched
             .SelectMany(selector => rules[selector])
-            .Where(rule => verdict != FilterVerdict.Deny || isForwarded || Opens(rule, endpoint.Network, isInbound));
+            .Where(rule => !needsName || Opens(rule, endpoint.Network, isInbound));
         IEnumerable<Grant> grants =
         [
-            .. GetGrants(opening, isInbound, family),
+            .. _grants.GetValueOrDefault(origin)
+                ?? (_grants[origin] = [.. GetGrants(opening, isInbound, family, origin)]),
             .. (policies ?? []).SelectMany(policy => Pods.GetGrants(endpoint, policy, isInbound, family)),
             new(new(AddressSet.Create(family, GetImplicitPeers(endpoint, isInbound, place))), PortSet.All),
         ];
-        return _directions[key] = new([.. grants.Where(g => !g.Peers.IsEmpty).Distinct()], verdict);
+        var filter = new DirectionFilter(
+            [.. grants.Where(g => !g.Peers.IsEmpty).DistinctBy(g => (g.Peers, g.Ports))],
+            verdict
+        );
+        _directions[key] = new(filter, isInbound, matched);
+        return filter;
     }
 
+    private RuleLookup GetRules(bool isInbound) => isInbound ? input.Rules.ByTo : input.Rules.ByFrom;
+
     /// <summary>Combines the ports of each selector, and then the selectors that have the same ports.</summary>
-    private IEnumerable<Grant> GetGrants(IEnumerable<AllowRule> rules, bool isInbound, IpFamily family)
+    private IEnumerable<Grant> GetGrants(IEnumerable<AllowRule> rules, bool isInbound, IpFamily family, string origin)
     {
-        var byPorts = rules
-            .GroupBy(rule => isInbound ? rule.From : rule.To, rule => rule.Ports!.Value)
-            .GroupBy(ports => PortSet.Create(ports), ports => ports.Key);
+        var (all, lone) = (
+            new Dictionary<Selector, (PortRange First, List<PortRange>? More)>(),
+            new Dictionary<PortRange, PortSet>()
+        );
+        foreach (var rule in rules)
+        {
+            ref var ports = ref CollectionsMarshal.GetValueRefOrAddDefault(
+                all,
+                isInbound ? rule.From : rule.To,
+                out var exists
+            );
+            if (exists)
+                (ports.More ??= []).Add(rule.Ports!.Value);
+            else
+                ports.First = rule.Ports!.Value;
+        }
+
+        // Most selectors have one range, and need no set of their own.
+        var byPorts = all.GroupBy(
+            peer =>
+                peer.Value is (var first, { } more) ? PortSet.Create(more.Append(first)) : GetLone(peer.Value.First),
+            peer => peer.Key
+        );
         foreach (var selectors in byPorts)
         {
-            var prefixes = selectors.SelectMany(s =>
-                s.Prefix is { } prefix ? [prefix]
-                : s == Selector.Any ? Everything
-                : []
-            );
+            var prefixes = selectors
+                .Where(s => s.Prefix is not null)
+                .Select(s => s.Prefix!.Value)
+                .Concat(selectors.Contains(Selector.Any) ? Everything : []);
             var members = selectors
                 .Where(s => s.Network is not null)
                 .SelectMany(s => _networks[s.Network!], (s, network) => (network, s.Member));
-            yield return new(Resolve(family, prefixes, members), selectors.Key);
+            yield return new(Resolve(family, prefixes, members), selectors.Key) { Origin = origin };
             foreach (var scope in selectors.Where(s => s.IsScope))
                 yield return new(Scopes.Resolve(scope, family, index), selectors.Key);
         }
+
+        PortSet GetLone(PortRange range) => lone.GetValueOrDefault(range) ?? (lone[range] = PortSet.Create(range));
     }
 
     /// <summary>Returns the addresses at which an endpoint sees the local host.</summary>
@@ -323,6 +370,9 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
             index.GetGroup(bySubnets[false].Select(m => PeerQuery.Joined(m.Network, m.Member)))
         );
     }
+
+    /// <param name="Selectors">The selectors whose rules the filter was compiled from.</param>
+    private sealed record Direction(DirectionFilter Filter, bool IsInbound, List<string> Selectors);
 
     /// <param name="Policies">The NetworkPolicies that cause the verdict, or null if the network does.</param>
     private sealed record Isolation(bool IsInbound, FilterVerdict Default, List<PodPolicy>? Policies);

@@ -26,21 +26,21 @@ public static class PolicyRules
     }
 
     /// <summary>Returns the revision that follows the registry's current one.</summary>
-    public static RuleSet Revise(RegistryState state, ImmutableSortedSet<string> rules) =>
+    public static RuleSet Revise(RegistryState state, TextSet rules) =>
         new(Math.Max(state.Term, state.Policy.Term), state.Policy.Revision + 1, rules) { Claims = state.Policy.Claims };
 
     public static PolicyChanged Describe(Stamp stamp, RuleSet from, RuleSet to) =>
-        new(stamp, to.Term, to.Revision, [.. to.Rules.Except(from.Rules)], [.. from.Rules.Except(to.Rules)])
+        new(stamp, to.Term, to.Revision, [.. to.Rules.AddedSince(from.Rules)], [.. from.Rules.AddedSince(to.Rules)])
         {
-            Claimed = [.. to.Claims.Except(from.Claims)],
-            Released = [.. KeepExisting(from.Claims.Except(to.Claims), to.Rules)],
+            Claimed = [.. to.Claims.AddedSince(from.Claims)],
+            Released = [.. KeepExisting(from.Claims.AddedSince(to.Claims), to.Rules)],
         };
 
     public static RuleSet Apply(RuleSet current, PolicyChanged e)
     {
         var rules = current.Rules.Except(e.Removed).Union(e.Added);
         var claims = current.Claims.Except(e.Released).Union(e.Claimed);
-        return new(e.Term, e.Revision, rules) { Claims = e.Removed.IsEmpty ? claims : KeepExisting(claims, rules) };
+        return new(e.Term, e.Revision, rules) { Claims = DropClaims(claims, rules, current.Rules) };
     }
 
     /// <summary>Returns the change that makes a project's rules those of its file.</summary>
@@ -54,28 +54,28 @@ public static class PolicyRules
         return change with
         {
             Remove = [.. change.Remove.Union(dropped.Select(c => c.Rule).Except(claims[false].Select(c => c.Rule)))],
-            Claim = [.. change.Add.Select(rule => new RuleClaim(project, rule).Text).Except(current.Claims)],
+            Claim =
+            [
+                .. change
+                    .Add.Select(rule => new RuleClaim(project, rule).Text)
+                    .Distinct()
+                    .Where(c => !current.Claims.Contains(c)),
+            ],
             Release = [.. dropped.Select(claim => claim.Text)],
         };
     }
 
-    private static (ImmutableSortedSet<string> Rules, ImmutableSortedSet<string> Claims) GetResult(
-        ChangePolicy change,
-        RuleSet current
-    )
+    private static (TextSet Rules, TextSet Claims) GetResult(ChangePolicy change, RuleSet current)
     {
-        var rules = (change.Prunes ? RuleSet.Empty.Rules : current.Rules.Except(change.Remove)).Union(change.Add);
-        return (rules, KeepExisting(current.Claims.Except(change.Release).Union(change.Claim), rules));
+        var rules = (change.Prunes ? TextSet.Empty : current.Rules.Except(change.Remove)).Union(change.Add);
+        var claims = DropClaims(current.Claims.Except(change.Release), rules, current.Rules);
+        return (rules, claims.Union(KeepExisting(change.Claim, rules)));
     }
 
-    private static Refusal? CheckSize(
-        ImmutableSortedSet<string> rules,
-        ImmutableSortedSet<string> claims,
-        RuleSet current
-    )
+    private static Refusal? CheckSize(TextSet rules, TextSet claims, RuleSet current)
     {
-        var length = rules.Concat(claims).Sum(text => text.Length);
-        var grows = !rules.IsSubsetOf(current.Rules) || !claims.IsSubsetOf(current.Claims);
+        var length = rules.TotalLength + claims.TotalLength;
+        var grows = rules.AddedSince(current.Rules).Any() || claims.AddedSince(current.Claims).Any();
         return (rules.Count > RuleSet.MaxRules || length > RuleSet.MaxLength) && grows
             ? new(
                 RefusalCodes.RuleInvalid,
@@ -87,8 +87,15 @@ public static class PolicyRules
             : null;
     }
 
-    private static ImmutableSortedSet<string> KeepExisting(
-        ImmutableSortedSet<string> claims,
-        ImmutableSortedSet<string> rules
-    ) => claims.Except(claims.Where(claim => !rules.Contains(RuleClaim.Parse(claim).Rule)));
+    private static IEnumerable<string> KeepExisting(IEnumerable<string> claims, TextSet rules) =>
+        claims.Where(claim => rules.Contains(RuleClaim.Parse(claim).Rule));
+
+    /// <summary>Drops the claims of the rules that have been removed.</summary>
+    private static TextSet DropClaims(TextSet claims, TextSet rules, TextSet previous)
+    {
+        var removed = previous.AddedSince(rules).ToHashSet().GetAlternateLookup<ReadOnlySpan<char>>();
+        return removed.Set.Count == 0
+            ? claims
+            : claims.Except(claims.Where(claim => removed.Contains(RuleClaim.GetRule(claim))));
+    }
 }

@@ -8,4 +8,7 @@ public readonly record struct RuleClaim(string Project, string Rule)
 
     public static RuleClaim Parse(string text) =>
         text.Split(' ', 2) is [var project, var rule] ? new(project, rule) : new("", "");
+
+    internal static ReadOnlySpan<char> GetRule(string text) =>
+        text.AsSpan(text.IndexOf(' ', StringComparison.Ordinal) + 1);
 }

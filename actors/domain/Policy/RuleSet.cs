@@ -3,7 +3,7 @@ namespace IpvlanActors.Domain.Policy;
 /// <summary>The cluster's policy rules, in the form of <see cref="AllowRule.Text"/>.</summary>
 /// <param name="Term">The term of the registry that made the last change.</param>
 /// <param name="Revision">The number of changes so far.</param>
-public sealed record RuleSet(long Term, long Revision, ImmutableSortedSet<string> Rules)
+public sealed record RuleSet(long Term, long Revision, TextSet Rules)
 {
     public const int MaxRules = 5_000;
 
@@ -13,19 +13,17 @@ public sealed record RuleSet(long Term, long Revision, ImmutableSortedSet<string
     /// </summary>
     public const int MaxLength = 750_000;
 
-    private static readonly ImmutableSortedSet<string> None = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
-
-    public static RuleSet Empty { get; } = new(0, 0, None);
+    public static RuleSet Empty { get; } = new(0, 0, TextSet.Empty);
 
     /// <summary>The projects that list each rule, in the form of <see cref="RuleClaim.Text"/>.</summary>
-    public ImmutableSortedSet<string> Claims { get; init; } = None;
+    public TextSet Claims { get; init; } = TextSet.Empty;
 
     public static RuleSet Create(
         long term,
         long revision,
         IEnumerable<string> rules,
         IEnumerable<string>? claims = null
-    ) => new(term, revision, None.Union(rules)) { Claims = None.Union(claims ?? []) };
+    ) => new(term, revision, TextSet.Empty.Union(rules)) { Claims = TextSet.Empty.Union(claims ?? []) };
 
     public IEnumerable<AllowRule> Parse() => Rules.Select(AllowRule.Parse).OfType<AllowRule>();
 
@@ -34,8 +32,8 @@ public sealed record RuleSet(long Term, long Revision, ImmutableSortedSet<string
     public bool Equals(RuleSet? other) =>
         other is not null
         && (Term, Revision) == (other.Term, other.Revision)
-        && (ReferenceEquals(Rules, other.Rules) || Rules.SequenceEqual(other.Rules))
-        && (ReferenceEquals(Claims, other.Claims) || Claims.SequenceEqual(other.Claims));
+        && Rules.SetEquals(other.Rules)
+        && Claims.SetEquals(other.Claims);
 
     public override int GetHashCode() => Revision.GetHashCode();
 }

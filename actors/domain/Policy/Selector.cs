@@ -67,6 +67,10 @@ public sealed record Selector
             .Concat(endpoint.Names.Labels)
             .Distinct();
 
+    public bool Equals(Selector? other) => Text == other?.Text;
+
+    public override int GetHashCode() => Text.GetHashCode(StringComparison.Ordinal);
+
     public override string ToString() => Text;
 
     private static bool IsDottedNumber(string text) =>

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.ServiceAddresses;
 
@@ -18,7 +19,9 @@ public static class NeededLabels
     private static HashSet<string> Find(Catalogue catalogue) =>
         [
             .. catalogue
-                .Policy.Parse()
+                .Policy.Rules.Where(text => text.Contains('=', StringComparison.Ordinal))
+                .Select(AllowRule.Parse)
+                .OfType<AllowRule>()
                 .SelectMany(rule => new[] { rule.From.Member, rule.To.Member })
                 .Concat(
                     catalogue.Networks.Values.SelectMany(n => ServiceAddressOption.GetAll(n.Spec), (_, s) => s.Member)

@@ -14,12 +14,30 @@ public sealed class DnsPolicyState
 
     private readonly ConcurrentDictionary<EndpointId, Entry> _entries = [];
     private readonly ChangeSignal _changed = new();
+    private volatile GroupMembers? _shared;
 
-    /// <summary>Completes when a filter is removed, or when that of a Docker container changes.</summary>
+    /// <summary>Completes when a filter is removed, or when that of a Docker container may have changed.</summary>
     public Task NextChange => _changed.Next;
 
     /// <summary>Returns the endpoint's filter, or null if its queries need no rule.</summary>
-    public DnsFilter? GetFilter(EndpointId endpoint) => _entries.GetValueOrDefault(endpoint)?.Filter;
+    public DnsFilter? GetFilter(EndpointId endpoint) =>
+        (_entries.GetValueOrDefault(endpoint)?.Filter, _shared) switch
+        {
+            ({ Members.Groups.IsEmpty: false } filter, { } shared) => filter with
+            {
+                Members = filter.Members.WithShared(shared),
+            },
+            var (filter, _) => filter,
+        };
+
+    /// <summary>Supplies the members of the shareable groups in all filters.</summary>
+    internal void Share(GroupMembers members)
+    {
+        var old = _shared ?? GroupMembers.None;
+        _shared = members;
+        if (members.Groups.ChangedSince(old.Groups).Any(id => id.IsShareable))
+            _changed.Raise();
+    }
 
     /// <summary>Passes the endpoint's filter to the relay, and returns the relay's decision about Docker.</summary>
     /// <returns>Null unless the endpoint is a closed one of Docker.</returns>
@@ -36,7 +54,7 @@ public sealed class DnsPolicyState
             AwaitsNames = endpoint is { IsHandedOver: true, Names.Container.Length: 0 },
             LacksPeers = lacksPeers,
         };
-        var isChanged = GetFilter(endpoint.Endpoint) != filter;
+        var isChanged = _entries.GetValueOrDefault(endpoint.Endpoint)?.Filter != filter;
         var entry = _entries.GetOrAdd(endpoint.Endpoint, static (_, first) => new() { Filter = first }, filter);
         entry.Filter = filter;
         if (isChanged && endpoint.IsHandedOver) // The relay has a decision to make only about Docker.

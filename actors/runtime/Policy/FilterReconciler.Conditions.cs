@@ -29,6 +29,8 @@ internal sealed partial class FilterReconciler
             yield return Unenforced("no container can join a network that needs policy filters", unsupported);
         if (_host.Fault is { } hostFault)
             yield return Unenforced("the host's policy table is outdated or missing", hostFault);
+        if (_shared.Fault is { } sharedFault)
+            yield return Unenforced("the containers' filters lack some members of L2 networks", sharedFault);
         if (_quarantines.Fault is { } quarantineFault)
             yield return Unenforced("the table that blocks starting containers is outdated", quarantineFault);
         foreach (var place in _gaps.Where(g => HasPassed(g.Value, GapLifetime)).Select(g => g.Key).ToList())

@@ -26,6 +26,7 @@ internal sealed partial class FilterReconciler : IDisposable
     private readonly ReadModels _models;
     private readonly Lazy<IFilterTables> _tables;
     private readonly QuarantineKeeper _quarantines;
+    private readonly SharedGroupKeeper _shared;
     private readonly Action _onHostTableDeleted;
     private readonly Dictionary<EndpointId, Installed> _installed = [];
     private readonly HashSet<EndpointId> _awaited = [];
@@ -61,7 +62,11 @@ internal sealed partial class FilterReconciler : IDisposable
     public FilterReconciler(NodeContext node, Func<IFilterTables> openTables, Action onHostTableDeleted)
     {
         (_node, _models, _tables) = (node, node.ReadModels, new(openTables));
-        (_onHostTableDeleted, _quarantines) = (onHostTableDeleted, new(_tables));
+        (_onHostTableDeleted, _quarantines, _shared) = (
+            onHostTableDeleted,
+            new(_tables),
+            new(_tables, _models.Dns.Policy)
+        );
         (_startRevision, _lastVerified) = (_models.Catalogue.Current.Policy.Revision, Now);
 
         // Looking for tables loads nftables, which a host that has never had a policy is spared.
@@ -88,11 +93,20 @@ internal sealed partial class FilterReconciler : IDisposable
     public bool NeedsRound => _changed.Count > 0;
 
     public IEnumerable<KernelFault> Faults =>
-        _installed.Values.Select(i => i.Result?.Fault).Concat([_host.Fault, _quarantines.Fault]).OfType<KernelFault>();
+        _installed
+            .Values.Select(i => i.Result?.Fault)
+            .Concat([_host.Fault, _quarantines.Fault, _shared.Fault])
+            .OfType<KernelFault>();
 
     private long Now => _node.Clock.GetTimestamp();
 
     private bool IsLoading => _plan!.Compiler.Input.Workloads.IsLoading;
+
+    /// <summary>Whether some containers may have filters that this process cannot compile yet.</summary>
+    private bool MayHaveOthers =>
+        _plan is null
+        || IsLoading
+        || _models.Kernel.Current is not { IsScanComplete: true, Orphans.ByNetwork.Count: 0 };
 
     /// <summary>Starts a round, or returns false if there is no policy.</summary>
     /// <param name="checksConnections">Whether to check for a flush of the host's conntrack table.</param>
@@ -139,6 +153,7 @@ internal sealed partial class FilterReconciler : IDisposable
         UpdateHost(_roundMode);
         if (!NeedsRound)
             _plan!.DropUnusedGroups(GetHostFilters());
+        WriteSharedGroups(keepsOthers: NeedsRound || MayHaveOthers || Faults.Any());
         return false;
     }
 
@@ -155,6 +170,7 @@ internal sealed partial class FilterReconciler : IDisposable
         return _installed.GetValueOrDefault(endpoint) is { } installed
             ? installed.Result?.Fault
                 ?? (_quarantines.Contains(endpoint) ? _quarantines.Fault : null)
+                ?? (installed.Container.SharesGroups ? _shared.Fault : null)
                 ?? (installed.OnHost is null ? null : _host.Fault)
             : null;
     }
@@ -253,7 +269,7 @@ internal sealed partial class FilterReconciler : IDisposable
         }
         else
         {
-            _changed.UnionWith(_plan.Update(input, directory, view, recompiles));
+            _changed.UnionWith(_plan.Update(input, directory, view, recompiles, _shared.IsOpen));
         }
 
         if (IsLoading)
@@ -265,6 +281,22 @@ internal sealed partial class FilterReconciler : IDisposable
             _waitingSince = null;
             MarkAllChanged();
         }
+
+        WriteSharedGroups();
+    }
+
+    private void WriteSharedGroups(bool keepsOthers = true) =>
+        _shared.Write(_plan!.Compiler.Members, keepsPeers: _waitingSince is not null, keepsOthers);
+
+    /// <summary>Sharing does not begin while only the containers' own sets have some of the peers.</summary>
+    private ContainerFilter Share(ContainerFilter container)
+    {
+        var shared = container.ToShared();
+        var mayCreate = _waitingSince is null && _installed.Count >= SharedGroupKeeper.MinContainers;
+        if (shared.SharesGroups && _shared.TryOpen(_plan!.Compiler.Input.Host, mayCreate))
+            MarkAllChanged();
+        WriteSharedGroups();
+        return _shared.IsOpen ? shared : container;
     }
 
     private void MarkAllChanged() => _changed.UnionWith(_installed.Keys.Concat(_plan!.View.Endpoints.Keys));
@@ -295,6 +327,7 @@ internal sealed partial class FilterReconciler : IDisposable
 
         if (container is null)
             return;
+        container = Share(container);
         var keepsPeers = isInherited && _waitingSince is not null;
         var resolver = _models.Dns.Policy.Exchange(endpoint!, container.Dns, keepsPeers);
         container = container with { Resolver = resolver, KeepsPeers = keepsPeers };
@@ -355,8 +388,7 @@ internal sealed partial class FilterReconciler : IDisposable
     private void UpdateHost(FilterMode? mode)
     {
         // Containers that the journal lacks keep their filters until they are adopted.
-        var kernel = _models.Kernel.Current;
-        var keepsOthers = _plan is null || IsLoading || !kernel.IsScanComplete || kernel.Orphans.ByNetwork.Count > 0;
+        var keepsOthers = MayHaveOthers;
 
         // So do the containers of other hosts, until their feeds have arrived.
         keepsOthers = keepsOthers || (_waitingSince is not null && _plan!.Compiler.AdmitsHostByAddress);

@@ -130,12 +130,15 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
     /// </summary>
     private ImmutableArray<string> FindRemovedRules(RuleSet current, List<Refusal> refusals)
     {
-        var existing = current.Parse().ToLookup(r => (r.From, r.To, r.Ports is null));
         var requested = Remove.SelectMany(r => r.Read(refusals, isRemoval: true), (r, rule) => (rule, r.Ports.IsEmpty));
         var found = new List<string>();
         foreach (var (rule, hasNoPorts) in requested.Distinct())
         {
-            var similar = existing[(rule.From, rule.To, rule.Ports is null)];
+            var similar = current
+                .Rules.FindByPrefix($"{rule.From} {rule.To} ")
+                .Select(AllowRule.Parse)
+                .OfType<AllowRule>()
+                .Where(r => r.Ports.HasValue == rule.Ports.HasValue);
             if (hasNoPorts ? similar.Any() : current.Rules.Contains(rule.Text))
             {
                 found.AddRange(hasNoPorts ? similar.Select(r => r.Text) : [rule.Text]);

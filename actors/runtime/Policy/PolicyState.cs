@@ -43,7 +43,7 @@ public sealed class PolicyState(ReadModels models)
         {
             var (networks, directory) = (GetNetworks(), models.Directory.Current);
             if (!_rules.Rules.Equals(_seen.Catalogue.Policy))
-                _rules = new(_seen.Catalogue.Policy);
+                _rules = new(_seen.Catalogue.Policy, _rules);
             if (!ReferenceEquals(_names.Of, networks) || _names.Version != directory.NetworkNamesVersion)
             {
                 var names = networks.GetNames(id => directory.FindNetworkName(id, _seen.View.Host.Id ?? default));

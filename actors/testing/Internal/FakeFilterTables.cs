@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Policy;
 namespace IpvlanActors.Testing.Internal;
 
 /// <summary>Records the filters of a <see cref="FakeKernel"/>, which carries no traffic. Thread-safe.</summary>
-public sealed class FakeFilterTables(FakeKernel kernel) : IFilterTables
+public sealed class FakeFilterTables(FakeKernel kernel) : IFilterTables, ISharedGroups
 {
     private readonly System.Collections.Concurrent.ConcurrentDictionary<EndpointId, ContainerFilter> _containers = [];
 
@@ -13,6 +13,9 @@ public sealed class FakeFilterTables(FakeKernel kernel) : IFilterTables
     public HostFilter Host { get; private set; } = HostFilter.Empty;
 
     public ImmutableArray<Quarantine> Quarantines { get; private set; } = [];
+
+    /// <summary>The shared groups, or null until they are created.</summary>
+    public GroupMembers? Shared { get; private set; }
 
     /// <summary>The error of every write, or null.</summary>
     public KernelFault? Fault { get; set; }
@@ -63,6 +66,15 @@ public sealed class FakeFilterTables(FakeKernel kernel) : IFilterTables
         if (Fault is null)
             Quarantines = [.. quarantines];
         return quarantines.Count > 0 ? Fault : null;
+    }
+
+    public ISharedGroups? OpenSharedGroups(HostId host, bool creates) => creates || Shared is not null ? this : null;
+
+    public KernelFault? Update(GroupMembers members, bool keepsPeers, bool keepsOthers)
+    {
+        if (Fault is null)
+            Shared = members;
+        return Fault;
     }
 
     public KernelFault? Probe() => Fault;

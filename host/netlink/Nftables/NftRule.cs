@@ -1,5 +1,6 @@
 using System.Globalization;
 using IpvlanActors.Netlink.Policy;
+using Microsoft.Win32.SafeHandles;
 using static IpvlanActors.Netlink.Uapi.NfFilters;
 using static IpvlanActors.Netlink.Uapi.NfTables;
 
@@ -10,7 +11,24 @@ namespace IpvlanActors.Netlink.Nftables;
 /// A hash of the expressions. It is stored as the rule's comment, to compare installed rules.
 /// </param>
 /// <param name="Expressions">Empty for a rule that was read from the kernel.</param>
-internal sealed record NftRule(string Digest, byte[] Expressions);
+internal sealed record NftRule(string Digest, byte[] Expressions)
+{
+    /// <summary>A program that the rule runs, and the place for its descriptor, which the digest must omit.</summary>
+    public (NftFilterProgram Program, int Offset)? Filter { get; init; }
+
+    public byte[] Encode()
+    {
+        if (Filter is not var (program, offset))
+            return Expressions;
+        byte[] bytes = [.. Expressions];
+        BitConverter.TryWriteBytes(bytes.AsSpan(offset), BpfCalls.GetNumber(program.File));
+        return bytes;
+    }
+}
+
+/// <summary>A loaded BPF socket filter.</summary>
+/// <param name="Description">Equal texts must mean programs that do the same.</param>
+internal sealed record NftFilterProgram(string Description, SafeFileHandle File);
 
 internal enum AddressField
 {
@@ -33,6 +51,7 @@ internal sealed class RuleBuilder
 
     private readonly byte[] _buffer = new byte[2048];
     private int _length;
+    private (NftFilterProgram, int)? _filter;
 
     private delegate void Write(ref NetlinkWriter writer);
 
@@ -159,6 +178,27 @@ internal sealed class RuleBuilder
         Load(NFT_REG32_00, family, field);
         return Lookup(set, isNegated);
     }
+
+    /// <summary>Matches if a program does, by way of xt_bpf. A rule can have only one.</summary>
+    public RuleBuilder Runs(NftFilterProgram program)
+    {
+        // struct xt_bpf_info_v1: the mode, the descriptor at offset 4, and at 8 a path that this mode ignores.
+        const byte DescriptorMode = 2;
+        var info = new byte[528];
+        info[0] = DescriptorMode;
+        System.Text.Encoding.ASCII.GetBytes(program.Description, info.AsSpan(8));
+        Expression("match", (ref w) =>
+        {
+            w.Text(NFTA_MATCH_NAME, "bpf");
+            w.Number(NFTA_MATCH_REV, 1);
+            w.Bytes(NFTA_MATCH_INFO, info);
+        });
+        _filter = (program, _length - info.Length + 4);
+        return this;
+    }
+
+    /// <summary>Drops a rule that could not be finished.</summary>
+    public void Clear() => (_length, _filter) = (0, null);
 
     /// <summary>Looks up <c>ADDRESS . ADDRESS</c> in a set.</summary>
     public RuleBuilder PairIn(IpFamily family, AddressField first, AddressField second, string set)
@@ -454,7 +494,8 @@ internal sealed class RuleBuilder
         var (expressions, hash) = (_buffer[.._length], 14695981039346656037UL); // FNV-1a
         foreach (var value in expressions)
             hash = unchecked((hash ^ value) * 1099511628211UL);
-        _length = 0;
-        return new(hash.ToString("x16", CultureInfo.InvariantCulture), expressions);
+        var rule = new NftRule(hash.ToString("x16", CultureInfo.InvariantCulture), expressions) { Filter = _filter };
+        Clear();
+        return rule;
     }
 }

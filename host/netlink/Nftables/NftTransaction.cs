@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text;
 using IpvlanActors.Netlink.Policy;
 using static IpvlanActors.Netlink.Uapi.NfFilters;
@@ -24,6 +25,9 @@ internal sealed class NftTransaction(byte family, string table)
 
     /// <summary>The default of one second would keep a worker busy on a host with many containers.</summary>
     private const uint CollectionMilliseconds = 60_000;
+
+    /// <summary>The last comparison of each set's elements, because many tables make the same change.</summary>
+    private static readonly ConditionalWeakTable<HashSet<NftElement>, Difference> Differences = [];
 
     private readonly List<(ushort Type, int Flags, Write Body)> _changes = [];
     private int _maxLength = MaxHeaderLength;
@@ -125,7 +129,7 @@ internal sealed class NftTransaction(byte family, string table)
             (ref w) =>
             {
                 w.Text(NFTA_RULE_CHAIN, chain);
-                w.Bytes(NFTA_RULE_EXPRESSIONS | Nl.NLA_F_NESTED, rule.Expressions);
+                w.Bytes(NFTA_RULE_EXPRESSIONS | Nl.NLA_F_NESTED, rule.Encode());
                 // nft's format for a comment: the type 0, the length and the text.
                 w.Bytes(
                     NFTA_RULE_USERDATA,
@@ -162,9 +166,19 @@ internal sealed class NftTransaction(byte family, string table)
         }
 
         var (known, wanted) = (old?.GetElements() ?? [], next.GetElements());
-        return ReferenceEquals(known, wanted)
-            ? ([], [])
-            : (known.Where(e => !wanted.Contains(e)), wanted.Where(e => !known.Contains(e)));
+        if (known.Count == 0 || ReferenceEquals(known, wanted))
+            return ([], known.Count == 0 ? wanted : []);
+        if (!Differences.TryGetValue(known, out var difference) || !ReferenceEquals(difference.Next, wanted))
+        {
+            difference = new(
+                wanted,
+                [.. known.Where(e => !wanted.Contains(e))],
+                [.. wanted.Where(e => !known.Contains(e))]
+            );
+            Differences.AddOrUpdate(known, difference);
+        }
+
+        return (difference.Removed, difference.Added);
     }
 
     private void AddElements(ushort type, string set, IEnumerable<NftElement> elements)
@@ -278,4 +292,6 @@ internal sealed class NftTransaction(byte family, string table)
 
         writer.Close(fields);
     }
+
+    private sealed record Difference(HashSet<NftElement> Next, List<NftElement> Removed, List<NftElement> Added);
 }

@@ -6,7 +6,7 @@ using static IpvlanActors.Netlink.Uapi.NfTables;
 namespace IpvlanActors.Netlink.Policy;
 
 /// <summary>Writes the two tables of one endpoint, and chooses the generation of its connection marks.</summary>
-internal sealed class ContainerTables(string name, PolicyTables layout, ConnectionMarks marks)
+internal sealed class ContainerTables(string name, Func<ContainerFilter, PolicyTables> getLayout, ConnectionMarks marks)
 {
     private readonly NftTableWriter _writer = new();
 
@@ -77,7 +77,9 @@ internal sealed class ContainerTables(string name, PolicyTables layout, Connecti
         );
         if (link is not null)
         {
-            hasChanged |= _writer.Write(socket, NFPROTO_NETDEV, name, layout.ForLink(filter, link), mode).HasChanged;
+            hasChanged |= _writer
+                .Write(socket, NFPROTO_NETDEV, name, getLayout(container).ForLink(filter, link), mode)
+                .HasChanged;
             _complete = _encoded is null ? null : container;
         }
 
@@ -103,6 +105,9 @@ internal sealed class ContainerTables(string name, PolicyTables layout, Connecti
             return installed;
         }
 
+        // No change of a shared group starts a generation, so each packet must be checked.
+        if (container.SharesGroups)
+            return Encode(container, link, generation: 0);
         var generation = ConnectionMarks.GetGeneration(installed);
         if (installed is not null)
         {
@@ -122,6 +127,7 @@ internal sealed class ContainerTables(string name, PolicyTables layout, Connecti
             || !HasSameRules(container, last.Filter)
         )
         {
+            var layout = getLayout(container);
             var table = layout.ForContainer(container.Filter!, link, container.FiltersOutbound, generation);
             if (container.Resolver is { } block)
                 layout.AddResolverBlock(table, block);

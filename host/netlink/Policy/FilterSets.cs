@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
+using System.Text;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Nftables;
@@ -10,17 +11,19 @@ namespace IpvlanActors.Netlink.Policy;
 /// <summary>
 /// Encodes the matches for peers and ports, and adds the sets that they need to a table. Single values go into hash
 /// sets, because the kernel's sets of ranges are slow to change. A set with fixed contents is named by their hash, so
-/// filters share it and a change replaces it.
+/// filters share it and a change replaces it. A large one is named by its purpose instead, and is changed in place.
 /// </summary>
-internal sealed class FilterSets
+/// <param name="shared">Replaces the sets of shareable groups, or null.</param>
+internal sealed class FilterSets(SharedGroups? shared)
 {
     /// <summary>With more grants than this, the small ones share one set instead of having a rule each.</summary>
     private const int MaxUnfoldedGrants = 8;
 
     private const int MaxFoldedElements = 16;
+    private const int MaxReplacedElements = 64;
 
     private readonly ConditionalWeakTable<AddressSet, Parts<AddressRange>> _addresses = [];
-    private readonly ConditionalWeakTable<PortSet, PortParts> _ports = [];
+    private readonly ConditionalWeakTable<Grant, PortParts> _ports = [];
     private readonly ConditionalWeakTable<DirectionFilter, Parts<Grant>> _grants = [];
 
     /// <summary>Returns a name that identifies some contents.</summary>
@@ -52,7 +55,7 @@ internal sealed class FilterSets
             yield return start().Family(family).Flow(family, field, port, folded.AddTo(table));
         foreach (var grant in grants.Inline)
         {
-            var ports = _ports.GetValue(grant.Ports, Split);
+            var ports = _ports.GetValue(grant, SplitPorts);
             List<Func<RuleBuilder, RuleBuilder>> services =
             [
                 .. ports.Inline.Select(
@@ -68,7 +71,7 @@ internal sealed class FilterSets
                 services.Add(rule => rule.ServiceIn(port, singles.AddTo(table)));
             foreach (var service in services)
             {
-                foreach (var match in GetMatches(peer, grant.Peers, isRestricting: false))
+                foreach (var match in GetMatches(peer, grant.Peers, isRestricting: false, grant))
                     yield return match(service(start().Family(family)), false);
             }
         }
@@ -88,42 +91,45 @@ internal sealed class FilterSets
     private IEnumerable<Func<RuleBuilder, bool, RuleBuilder>> GetMatches(
         PeerField peer,
         PeerSet peers,
-        bool isRestricting
+        bool isRestricting,
+        Grant? grant = null
     )
     {
         var (table, family, field) = peer;
         if (peers.Group is { } group)
-            yield return (rule, isNegated) => rule.AddressIn(family, field, AddGroup(group, isRestricting), isNegated);
-        var parts = _addresses.GetValue(peers.Fixed, _ => Split(peers.Fixed, family));
+            yield return (rule, isNegated) => IsMember(rule, group, isRestricting, isNegated);
+        var parts = _addresses.GetValue(peers.Fixed, _ => Split(peers.Fixed, family, grant));
         foreach (var range in parts.Inline)
             yield return (rule, isNegated) => Exclude(rule.Address(field, range, isNegated));
         foreach (var set in new[] { parts.Singles, parts.Ranges }.OfType<NamedSet>())
             yield return (rule, isNegated) => Exclude(rule.AddressIn(family, field, set.AddTo(table), isNegated));
 
         RuleBuilder Exclude(RuleBuilder rule) =>
-            peers.Excluded is { } excluded
-                ? rule.AddressIn(family, field, AddGroup(excluded, restricts: true), isNegated: true)
-                : rule;
+            peers.Excluded is { } excluded ? IsMember(rule, excluded, restricts: true, isNegated: true) : rule;
 
-        string AddGroup(GroupId id, bool restricts)
+        RuleBuilder IsMember(RuleBuilder rule, GroupId id, bool restricts, bool isNegated)
         {
+            if (shared is not null && id.IsShareable)
+                return rule.Runs(shared.GetProgram(id, family, field, isNegated));
             var name = $"members_{id}_{(family == IpFamily.V4 ? "v4" : "v6")}";
             table.Sets[name] = new(NftSetKind.Keys, family, []) { Fields = RecordFields.Source, Group = id };
             if (restricts)
                 table.RestrictingSets.Add(name);
-            return name;
+            return rule.AddressIn(family, field, name, isNegated);
         }
     }
 
     /// <summary>A lone address or range needs no set.</summary>
-    private static Parts<AddressRange> Split(AddressSet addresses, IpFamily family)
+    private static Parts<AddressRange> Split(AddressSet addresses, IpFamily family, Grant? grant)
     {
         var byIsSingle = addresses.Ranges.ToLookup(range => range.IsSingle);
         var (singles, ranges) = (byIsSingle[true].ToList(), byIsSingle[false].ToList());
         return new(
             [.. byIsSingle.Where(values => values.Count() == 1).SelectMany(values => values)],
             singles.Count > 1
-                ? Create("addresses", family, RecordFields.Source, singles.Select(a => ToBytes(a.First)))
+                ? Create("addresses", family, RecordFields.Source, singles.Select(a => ToBytes(a.First)), () =>
+                    grant is null ? null : GetPurpose(grant, grant.Ports.Ranges)
+                )
                 : null,
             ranges.Count > 1
                 ? CreateRanges(
@@ -140,8 +146,9 @@ internal sealed class FilterSets
     /// Each protocol has its own set of ranges, because some versions of nft cannot load a saved ruleset in which such
     /// a set includes the protocol.
     /// </summary>
-    private static PortParts Split(PortSet ports)
+    private static PortParts SplitPorts(Grant grant)
     {
+        var (peers, ports) = grant;
         var singles = ports.Ranges.Where(range => range.First == range.Last).ToList();
         var byProtocol = ports.Ranges.Where(range => range.First != range.Last).ToLookup(range => range.Protocol);
         return new(
@@ -152,7 +159,9 @@ internal sealed class FilterSets
                     .SelectMany(values => values),
             ],
             singles.Count > 1
-                ? Create("ports", default, RecordFields.Service, singles.Select(p => ToKey(p.Protocol, p.First)))
+                ? Create("ports", default, RecordFields.Service, singles.Select(p => ToKey(p.Protocol, p.First)), () =>
+                    GetPurpose(grant, peers.Fixed.Ranges.Select(r => $"{r}").Append($"{peers.Group}"))
+                )
                 : null,
             [
                 .. from ranges in byProtocol
@@ -179,16 +188,33 @@ internal sealed class FilterSets
             select (byte[])[.. ToBytes(address.First), .. ToKey(port.Protocol, port.First)];
         return new(
             [.. isFolded[false]],
-            isFolded.Contains(true) ? Create("flows", family, RecordFields.Source | RecordFields.Service, flows) : null,
+            isFolded.Contains(true)
+                ? Create("flows", family, RecordFields.Source | RecordFields.Service, flows, GetOrigin)
+                : null,
             null
         );
+
+        string? GetOrigin() => isFolded[true].Select(g => g.Origin).Distinct().ToList() is [var only] ? only : null;
     }
 
-    private static NamedSet Create(string prefix, IpFamily family, RecordFields fields, IEnumerable<byte[]> keys)
+    /// <param name="others">The grant's other half, so that an older chain with this set cannot allow more.</param>
+    private static string? GetPurpose<T>(Grant grant, IEnumerable<T> others) =>
+        grant.Origin is { } origin ? $"{origin}\n{string.Join(' ', others)}" : null;
+
+    /// <param name="getPurpose">Returns a text that identifies the set whatever its contents, or null.</param>
+    private static NamedSet Create(
+        string prefix,
+        IpFamily family,
+        RecordFields fields,
+        IEnumerable<byte[]> keys,
+        Func<string?> getPurpose
+    )
     {
         var all = keys.ToList();
         return new(
-            GetName(prefix, all.Select(key => new ReadOnlyMemory<byte>(key))),
+            all.Count > MaxReplacedElements && getPurpose() is { } purpose
+                ? GetName($"{prefix}_for", [Encoding.UTF8.GetBytes(purpose)])
+                : GetName(prefix, all.Select(key => new ReadOnlyMemory<byte>(key))),
             new(NftSetKind.Keys, family, [.. all.Select(key => new NftElement(Octets.Wrap(key)))]) { Fields = fields }
         );
     }

@@ -28,6 +28,7 @@ public sealed class FilterTables : IFilterTables
     private readonly ConnectionMarks _marks = new();
     private readonly Dictionary<EndpointId, ContainerTables> _containers = [];
     private readonly GuardTable _guard;
+    private (SharedGroups Groups, PolicyTables Layout)? _shared;
     private int _hostFlushes;
 
     /// <summary>Whether the host's last flush was seen as one. At the first check, the table may only be new.</summary>
@@ -38,7 +39,7 @@ public sealed class FilterTables : IFilterTables
     public FilterResult Apply(ContainerFilter container, FilterMode mode)
     {
         if (!_containers.Remove(container.Endpoint, out var tables))
-            tables = new(GetTableName(container), _layout, _marks) { HostFlushes = _hostFlushes };
+            tables = new(GetTableName(container), GetLayout, _marks) { HostFlushes = _hostFlushes };
         if (container.Filter is not null)
             _containers[container.Endpoint] = tables;
         return Catch(() =>
@@ -130,15 +131,22 @@ public sealed class FilterTables : IFilterTables
         return wasFlushed;
     }
 
-    public KernelFault? Probe()
+    public ISharedGroups? OpenSharedGroups(HostId host, bool creates)
     {
-        // The namespace ends with the thread and its socket.
-        KernelFault? fault = null;
-        var thread = new Thread(() => fault = Catch(WriteSample).Fault) { IsBackground = true, Name = "nft-probe" };
-        thread.Start();
-        thread.Join();
-        return fault;
+        SharedGroups? groups = null;
+        var fault = Catch(() =>
+        {
+            groups = SharedGroups.Open(host, creates);
+            return new(groups is null ? null : Probe(groups));
+        }).Fault;
+        if (fault is not null)
+            groups?.Dispose();
+        else if (groups is not null)
+            _shared = (groups, new(groups));
+        return _shared?.Groups;
     }
+
+    public KernelFault? Probe() => Probe(null);
 
     public ImmutableArray<Denial> ReadDenials(ContainerFilter? container)
     {
@@ -167,6 +175,7 @@ public sealed class FilterTables : IFilterTables
 
     public void Dispose()
     {
+        _shared?.Groups.Dispose();
         _guard.Dispose();
         _connection.Dispose();
     }
@@ -196,16 +205,33 @@ public sealed class FilterTables : IFilterTables
         }
     }
 
+    private static KernelFault? Probe(SharedGroups? groups)
+    {
+        // The namespace ends with the thread and its socket.
+        KernelFault? fault = null;
+        var thread = new Thread(() => fault = Catch(() => WriteSample(groups)).Fault)
+        {
+            IsBackground = true,
+            Name = "nft-probe",
+        };
+        thread.Start();
+        thread.Join();
+        return fault;
+    }
+
     /// <summary>Moves the calling thread to a new namespace, and filters the loopback link there.</summary>
-    private static FilterResult WriteSample()
+    private static FilterResult WriteSample(SharedGroups? groups)
     {
         if (Tmds.Linux.LibC.unshare(Tmds.Linux.LibC.CLONE_NEWNET) != 0)
             throw NetlinkException.FromErrno("unshare(CLONE_NEWNET)");
-        var denied = new DirectionFilter([], FilterVerdict.Deny);
+        var denied = new DirectionFilter(
+            [new(new(AddressSet.Empty, new(0, IsShareable: true)), PortSet.All)],
+            FilterVerdict.Deny
+        );
         var address = new AddressFilter(Prefix.Parse("192.0.2.1/32"), denied, denied, PeerSet.Empty, PeerSet.Empty);
         var filter = new EndpointFilter(default, [address], IsClosed: true);
         var link = new ObservedLink(1, LinkName.Parse("lo"), "", "", 0, 0, Up: false, Running: false, null, null, null);
-        var (layout, writer, socket) = (new PolicyTables(), new NftTableWriter(), NetlinkSocket.OpenNetfilter());
+        var (layout, writer, socket) = (new PolicyTables(groups), new NftTableWriter(), NetlinkSocket.OpenNetfilter());
         try
         {
             var table = layout.ForContainer(filter, link.Name, filtersOutbound: true, generation: 0);
@@ -273,6 +299,9 @@ public sealed class FilterTables : IFilterTables
             : null;
     }
 
+    private PolicyTables GetLayout(ContainerFilter container) =>
+        container.SharesGroups ? _shared!.Value.Layout : _layout;
+
     /// <param name="lostNat">Whether the host has lost the translations of its connections.</param>
     private KernelFault? TrackConnections(
         NetworkNamespace netns,
@@ -294,6 +323,10 @@ public sealed class FilterTables : IFilterTables
             return new(FaultClass.Invalid, 0, e.Message);
         }
 
+        var members = container.SharesGroups
+            ? container.Members.WithShared(_shared!.Value.Groups.Members)
+            : container.Members;
+
         // An entry without NAT would keep the host from translating the connection again.
         var onHost = connections.FindAll(c => !container.HasNat || (IsInCluster(c.Client) && IsInCluster(c.Server)));
         return OpenConnections.Track(socket, connections)
@@ -304,6 +337,6 @@ public sealed class FilterTables : IFilterTables
             )
             ?? (lostNat && onHost.Count < connections.Count ? NatLost : null);
 
-        bool IsInCluster(SocketEnd end) => own.Any(a => a.ClusterAddresses.Contains(end.Address, container.Members));
+        bool IsInCluster(SocketEnd end) => own.Any(a => a.ClusterAddresses.Contains(end.Address, members));
     }
 }

@@ -10,22 +10,29 @@ namespace IpvlanActors.Netlink.Policy;
 internal sealed partial class PolicyTables
 {
     /// <summary>The last check for each shared filter, so that the other endpoints with it need no encoding.</summary>
-    private readonly ConditionalWeakTable<DirectionFilter, Dictionary<(IpFamily, bool, bool), Check>> _checks = [];
+    private readonly ConditionalWeakTable<DirectionFilter, Dictionary<(IpFamily, CheckKind, bool), Check>> _checks = [];
 
-    /// <summary>The last verdict chains for each set of cluster addresses.</summary>
-    private readonly ConditionalWeakTable<PeerSet, Verdicts> _verdicts = [];
+    /// <summary>The last verdict chains for each set of cluster addresses, in containers and on the host.</summary>
+    private readonly ConditionalWeakTable<PeerSet, Dictionary<bool, Verdicts>> _verdicts = [];
 
     /// <summary>
     /// Adds the chain that checks the packets to or from an address. It returns if it allows a packet. In a container
     /// it accepts the packet instead if its connection must be checked again.
     /// </summary>
-    private string AddCheck(NftTable table, AddressFilter filter, bool isReceived, bool isOnHost)
+    private string AddCheck(NftTable table, AddressFilter filter, bool isReceived, bool isOnHost) =>
+        AddCheck(table, filter, isReceived ? CheckKind.Received : CheckKind.Sent, isOnHost);
+
+    private string AddCheck(NftTable table, AddressFilter filter, CheckKind kind, bool isOnHost)
     {
-        var (checks, key) = (_checks.GetOrCreateValue(filter.Inbound), (filter.Local.Family, isReceived, isOnHost));
+        var (checks, key) = (_checks.GetOrCreateValue(filter.Inbound), (filter.Local.Family, kind, isOnHost));
         if (!checks.TryGetValue(key, out var check) || check.Filter with { Local = filter.Local } != filter)
         {
             var part = new NftTable();
-            checks[key] = check = new(filter, part, EncodeCheck(part, filter, isReceived, isOnHost));
+            var chain =
+                kind == CheckKind.Masqueraded
+                    ? EncodeMasqueradeCheck(part, filter)
+                    : EncodeCheck(part, filter, kind == CheckKind.Received, isOnHost);
+            checks[key] = check = new(filter, part, chain);
         }
 
         table.Add(check.Table);
@@ -127,24 +134,32 @@ internal sealed partial class PolicyTables
         );
         var addresses = cluster.ConvertAll(f => (f.Local.Family, f.ClusterAddresses));
         var key = addresses is [var first, ..] ? first.ClusterAddresses : PeerSet.Empty;
+        var verdicts = _verdicts.GetOrCreateValue(key);
         if (
-            !_verdicts.TryGetValue(key, out var known)
-            || (known.IsAudited, known.IsOnHost) != (isAudited, isOnHost)
+            !verdicts.TryGetValue(isOnHost, out var known)
+            || known.IsAudited != isAudited
             || !known.Addresses.SequenceEqual(addresses)
         )
         {
-            known = new(addresses, isAudited, isOnHost, new());
+            known = new(addresses, isAudited, new());
             var records = new DenialRecords(_rule, _sets);
             records.AddChain(known.Table, DenyChain, cluster, isOnHost);
             if (isAudited)
                 records.AddChain(known.Table, AuditChain, cluster, isOnHost);
-            _verdicts.AddOrUpdate(key, known);
+            verdicts[isOnHost] = known;
         }
 
         table.Add(known.Table);
     }
 
+    private enum CheckKind
+    {
+        Received,
+        Sent,
+        Masqueraded,
+    }
+
     private sealed record Check(AddressFilter Filter, NftTable Table, string Chain);
 
-    private sealed record Verdicts(List<(IpFamily, PeerSet)> Addresses, bool IsAudited, bool IsOnHost, NftTable Table);
+    private sealed record Verdicts(List<(IpFamily, PeerSet)> Addresses, bool IsAudited, NftTable Table);
 }

@@ -92,7 +92,10 @@ internal sealed partial class PolicyTables
                 From = endpoint.ChecksOnlyMasqueraded
                     ? null
                     : AddCheck(table, filter, isReceived: false, isOnHost: true),
-                Masqueraded = filter.Inbound.Default == FilterVerdict.Allow ? null : AddMasqueradeCheck(table, filter),
+                Masqueraded =
+                    filter.Inbound.Default == FilterVerdict.Allow
+                        ? null
+                        : AddCheck(table, filter, CheckKind.Masqueraded, isOnHost: true),
             };
         return new(table, [.. addresses]);
     }

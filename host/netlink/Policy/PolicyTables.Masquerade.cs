@@ -56,7 +56,7 @@ internal sealed partial class PolicyTables
     }
 
     /// <summary>Adds the chain for both directions of the masqueraded connections to an address.</summary>
-    private string AddMasqueradeCheck(NftTable table, AddressFilter filter) =>
+    private string EncodeMasqueradeCheck(NftTable table, AddressFilter filter) =>
         AddChain(table, "masqueraded", CheckMasqueraded(new(table, filter.Local.Family, AddressField.Client), filter));
 
     private IEnumerable<NftRule> CheckMasqueraded(PeerField client, AddressFilter filter)

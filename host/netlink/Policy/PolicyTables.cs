@@ -8,7 +8,8 @@ using static IpvlanActors.Netlink.Uapi.NfTables;
 namespace IpvlanActors.Netlink.Policy;
 
 /// <summary>Lays out filters as chains and sets. See actors/design/policy.md.</summary>
-internal sealed partial class PolicyTables
+/// <param name="shared">Replaces the sets of shareable groups, or null.</param>
+internal sealed partial class PolicyTables(SharedGroups? shared = null)
 {
     private const string AuditChain = DenialRecords.AuditChain;
     private const string DenyChain = DenialRecords.DenyChain;
@@ -49,7 +50,7 @@ internal sealed partial class PolicyTables
     private static readonly byte[] LoopbackIndex = BitConverter.GetBytes(1);
 
     private readonly RuleBuilder _rule = new();
-    private readonly FilterSets _sets = new();
+    private readonly FilterSets _sets = new(shared);
 
     /// <summary>The chains that a new generation or link leaves unchanged.</summary>
     private readonly ConditionalWeakTable<EndpointFilter, Dictionary<bool, ContainerPart>> _containerParts = [];
@@ -62,6 +63,7 @@ internal sealed partial class PolicyTables
     /// <param name="generation">See <see cref="ConnectionMarks"/>.</param>
     public NftTable ForContainer(EndpointFilter filter, LinkName? link, bool filtersOutbound, byte generation)
     {
+        _rule.Clear(); // Loading a program may have failed in the middle of a rule.
         var parts = _containerParts.GetOrCreateValue(filter);
         var part = parts.GetValueOrDefault(filtersOutbound)
             ?? (parts[filtersOutbound] = CreateContainerPart(filter, filtersOutbound));

@@ -23,6 +23,10 @@ internal static class NfFilters
     public const ushort NFT_MSG_GETGEN = 16;
     public const ushort NFTA_GEN_ID = 1;
 
+    public const ushort NFTA_MATCH_NAME = 1;
+    public const ushort NFTA_MATCH_REV = 2;
+    public const ushort NFTA_MATCH_INFO = 3;
+
     public const uint NFT_TABLE_F_DORMANT = 1;
     public const ushort NFTA_HOOK_DEV = 3;
     public const ushort NFTA_RULE_USERDATA = 7;

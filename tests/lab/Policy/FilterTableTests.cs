@@ -150,6 +150,26 @@ public sealed partial class FilterTableTests : IAsyncLifetime, IDisposable
     }
 
     [NatFact(needsIpvlan: false)]
+    public async Task Large_set_is_changed_in_place_and_a_removal_stops_its_connections()
+    {
+        string[] others = [.. Enumerable.Range(0, 100).Select(n => $"10.9.0.{2 * n}")];
+        Apply(Admitting([.. others, "10.1.0.2"]));
+        var name = await GetSetName();
+        using var open = await Connect(_spaces[1], Container, "10.1.0.1", 8080);
+        Assert.True(await open.Passes(isFromClient: true));
+
+        Apply(Admitting(others));
+
+        Assert.Equal(name, await GetSetName());
+        Assert.False(await open.Passes(isFromClient: true));
+
+        ContainerFilter Admitting(string[] peers) => Allowing(new Grant(Peers(peers), Ports("8080")) { Origin = "a" });
+
+        async Task<string> GetSetName() =>
+            (await ListRuleset()).Split('\n').Single(line => line.Contains("set addresses_", StringComparison.Ordinal));
+    }
+
+    [NatFact(needsIpvlan: false)]
     public async Task Host_table_follows_its_endpoints_and_reports_its_deletion()
     {
         using var tables = Container.Enter(() => new FilterTables());

@@ -4,6 +4,7 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Policy;
+using IpvlanActors.Tests.Lab.Kernel;
 using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Support;
 using IpvlanActors.Tests.Policy.Model;
@@ -27,6 +28,9 @@ public sealed class PolicyDifferentialTests(ThreeHostCluster cluster) : IClassFi
 
     [NatFact]
     public Task Random_rules_hold_in_L2_mode() => CheckRules(cluster, "", 1, Steps);
+
+    [KernelFact(Needs.Ipvlan | Needs.SharedGroups)]
+    public Task Random_rules_hold_in_L2_mode_with_shared_groups() => CheckRules(cluster, "", 1, Steps, bystanders: 32);
 
     [NatFact]
     public Task Random_rules_hold_in_L3_mode() => CheckRules(cluster, "-o ipvlan_mode=l3", 2, Steps);
@@ -70,11 +74,25 @@ public sealed class PolicyDifferentialTests(ThreeHostCluster cluster) : IClassFi
         }
     }
 
-    internal static async Task CheckRules(ThreeHostCluster cluster, string options, int seed, int steps)
+    /// <param name="bystanders">The number of further containers on the first host, which are not probed.</param>
+    internal static async Task CheckRules(
+        ThreeHostCluster cluster,
+        string options,
+        int seed,
+        int steps,
+        int bystanders = 0
+    )
     {
         var random = new Random(GetSetting("IPVLAND_SEED", 0) + seed);
         await using var lab = await PolicyLab.Create(cluster, options, "red", "blue");
         await AddContainers(lab, random, "red", "blue");
+        for (var n = 0; n < bystanders; n++)
+        {
+            var path = (await lab.Hosts[0].NewContainer()).Namespace.Path;
+            await lab.Hosts[0]
+                .Ctl.Post<EndpointDetail>("v1/endpoints", new JoinEndpointRequest("red", path, $"b{n}", null));
+        }
+
         var flows = Flow.Between(lab.Matrix.Parties);
         await lab.Matrix.AssertEventually(flows, IsOpen, "without a policy", lab.Hosts);
         for (var step = 0; step < steps; step++)
@@ -89,6 +107,14 @@ public sealed class PolicyDifferentialTests(ThreeHostCluster cluster) : IClassFi
                 oracle,
                 lab.Hosts
             );
+        }
+
+        if (bystanders > 0)
+        {
+            await lab.Hosts[0].Ctl.RunChecked("network update -o policy=closed red");
+            await lab.SetRules(0, [new("red", "red", "80")]);
+            var last = await lab.Hosts[0].RunContainer("red");
+            Assert.Contains("bpf", (await last.Namespace.Run("nft", "list", "ruleset")).Out, StringComparison.Ordinal);
         }
 
         bool IsOpen(Flow flow) =>

@@ -18,6 +18,9 @@ public enum Needs
 
     /// <summary>tc filters with a classic BPF program.</summary>
     BpfFilters = 16,
+
+    /// <summary>bpf(2), and nftables rules that run its programs.</summary>
+    SharedGroups = 32,
 }
 
 /// <summary>A test against the real kernel, skipped if a required feature is missing.</summary>
@@ -55,8 +58,16 @@ public static class Requires
         return missing ? $"needs a kernel with {required}: {string.Join(" ", available.Problems)}"
             : required.HasFlag(Needs.Tunnels) && !CanTunnel.Value ? "needs a kernel with cls_flower and act_tunnel_key"
             : required.HasFlag(Needs.BpfFilters) && !HasBpfFilters.Value ? "needs a kernel with cls_bpf"
+            : required.HasFlag(Needs.SharedGroups) && !HasBpfMatch() ? "needs a kernel with bpf(2) and xt_bpf loaded"
             : null;
     }
+
+    private static bool HasBpfMatch() =>
+        File.Exists("/proc/sys/kernel/unprivileged_bpf_disabled")
+        && (
+            Directory.Exists("/sys/module/xt_bpf")
+            || File.ReadLines("/proc/kallsyms").Any(l => l.EndsWith(" bpf_mt_v1", StringComparison.Ordinal))
+        );
 
     private static bool TryBpfFilter()
     {

@@ -40,6 +40,7 @@ public class UapiTests
         #include <linux/netfilter.h>
         #include <linux/netfilter/nf_conntrack_tuple_common.h>
         #include <linux/netfilter/nf_tables.h>
+        #include <linux/netfilter/nf_tables_compat.h>
         #include <linux/netfilter/nfnetlink.h>
         #include <linux/ip.h>
         #include <linux/ipv6.h>

@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using System.Net;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Policy;
+using IpvlanActors.Domain.Registry;
 using IpvlanActors.Tests.Policy.Model;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
@@ -40,6 +42,14 @@ public sealed partial class CompilerTests
                             Rules = other.Rules,
                             Workloads = pods with { Policies = other.Workloads.Policies },
                         };
+                        break;
+                    case 5 when !isKubernetes:
+                        var rule = random.Pick([
+                            .. other.Rules.Rules.Rules,
+                            .. input.Rules.Rules.Rules,
+                            "any any 1/tcp",
+                        ]);
+                        world.Input = Toggle(input, rule);
                         break;
                     case 1:
                         world.Set(entry.Endpoint, null);
@@ -115,6 +125,43 @@ public sealed partial class CompilerTests
         world.AssertSameAsNewCompiler();
     }
 
+    [Fact]
+    public void Work_for_a_rule_does_not_depend_on_the_number_of_others()
+    {
+        var (few, many) = (Measure(400), Measure(4000));
+
+        Assert.InRange(many, 0, 2 * few);
+
+        static long Measure(int count)
+        {
+            List<Party> parties = [new("db", Networks[0], [IPAddress.Parse("10.1.0.2")])];
+            var modes = new Dictionary<string, string> { [Networks[0]] = "closed" };
+            var input = CreateCompiler(parties, modes, "l3", [], Workloads.None).Item1.Input;
+            var others = Enumerable.Range(0, count).Select(n => $"172.16.{n / 200}.{n % 200} {Networks[0]} 22/tcp");
+            var world = new World(input with { Rules = new(RuleSet.Create(1, 1, others)) });
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            for (var n = 0; n < 20; n++)
+            {
+                world.Input = Toggle(world.Input, $"{Networks[0]}/db 192.0.2.{n % 10} 443/tcp");
+                Assert.Equal(1, world.Update().Endpoints);
+            }
+
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+
+    /// <summary>Adds or removes a rule as the registry does, and updates the index.</summary>
+    private static PolicyInput Toggle(PolicyInput input, string rule)
+    {
+        var state = RegistryDecider.Initial with { Policy = input.Rules.Rules };
+        var change = state.Policy.Rules.Contains(rule)
+            ? new ChangePolicy(At(), [], [rule], false)
+            : new(At(), [rule], [], false);
+        var changed = (PolicyChanged)
+            ((Decision<RegistryEvent>.Accepted)PolicyRules.Decide(change, state)).Events.Single();
+        return input with { Rules = new(PolicyRules.Apply(state.Policy, changed), input.Rules) };
+    }
+
     /// <summary>Two hosts, and the filters that a reconciler on the first would have installed.</summary>
     private sealed class World
     {
@@ -179,7 +226,9 @@ public sealed partial class CompilerTests
 
         public void AssertSameAsNewCompiler()
         {
-            var fresh = new DesiredFilters(new(Input with { Endpoints = _directory.All }));
+            var fresh = new DesiredFilters(
+                new(Input with { Endpoints = _directory.All, Rules = new(Input.Rules.Rules) })
+            );
             foreach (var (id, endpoint) in _view.Endpoints)
             {
                 var (expected, actual) = (fresh.For(endpoint, _view), _installed[id]);

@@ -247,9 +247,9 @@ internal static class CatalogueItems
         Add(RuleTag, from.Rules, to.Rules);
         Add(ClaimTag, from.Claims, to.Claims);
 
-        void Add(byte tag, ImmutableSortedSet<string> before, ImmutableSortedSet<string> after)
+        void Add(byte tag, TextSet before, TextSet after)
         {
-            foreach (var text in after.SymmetricExcept(before))
+            foreach (var text in after.ChangedSince(before))
             {
                 Octets? value = after.Contains(text) ? Octets.CopyFrom([1]) : null;
                 changes.Add(new(BuildKey(tag, ByteString.CopyFromUtf8(text)), value));

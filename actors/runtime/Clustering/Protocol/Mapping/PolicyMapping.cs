@@ -11,9 +11,16 @@ namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 internal static partial class PolicyMapping
 {
     [UserMapping(Default = true)]
-    public static Wire.RuleSet? ToProto(RuleSet rules) => rules.Equals(RuleSet.Empty) ? null : Write(rules);
-
-    private static partial Wire.RuleSet Write(RuleSet rules);
+    public static Wire.RuleSet? ToProto(RuleSet rules) =>
+        rules.Equals(RuleSet.Empty)
+            ? null
+            : new()
+            {
+                Term = rules.Term,
+                Revision = rules.Revision,
+                Rules = { rules.Rules },
+                Claims = { rules.Claims },
+            };
 
     public static RuleSet ToDomain(Wire.RuleSet? p) =>
         p is null
