@@ -59,6 +59,7 @@ public static class Requires
             : required.HasFlag(Needs.Tunnels) && !CanTunnel.Value ? "needs a kernel with cls_flower and act_tunnel_key"
             : required.HasFlag(Needs.BpfFilters) && !HasBpfFilters.Value ? "needs a kernel with cls_bpf"
             : required.HasFlag(Needs.SharedGroups) && !HasBpfMatch() ? "needs a kernel with bpf(2) and xt_bpf loaded"
+            : required.HasFlag(Needs.SharedGroups) ? Nat.NatFactAttribute.NatSkipReason
             : null;
     }
 
