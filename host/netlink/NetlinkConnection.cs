@@ -5,16 +5,14 @@ using IpvlanActors.Netlink.Routes;
 
 namespace IpvlanActors.Netlink;
 
-/// <summary>
-/// A netlink connection: a socket in the host namespace, and a thread that opens sockets in other namespaces.
-/// </summary>
+/// <summary>A netlink connection: a socket in the host namespace, and access to other namespaces.</summary>
 internal sealed class NetlinkConnection : IDisposable
 {
     /// <summary>The socket buffer limit, enough for a large burst of error replies. Nothing is preallocated.</summary>
     public const int ReceiveBuffer = 16 * 1024 * 1024;
 
     private readonly NetworkNamespace _host;
-    private readonly NamespaceThread _thread;
+    private readonly Lock _lock = new();
     private readonly Sysctls _sysctls = new();
     private readonly Dictionary<LinkName, int> _indexes = [];
     private NetlinkSocket _socket;
@@ -22,7 +20,6 @@ internal sealed class NetlinkConnection : IDisposable
     public NetlinkConnection()
     {
         _host = NetworkNamespace.OpenCurrent();
-        _thread = new(_host);
         _socket = NetlinkSocket.Open(ReceiveBuffer);
     }
 
@@ -40,16 +37,23 @@ internal sealed class NetlinkConnection : IDisposable
 
     public Sandbox HostIdentity => _host.Identity;
 
-    /// <summary>Runs work on a thread that is in the host's namespace.</summary>
-    public T RunInHost<T>(Func<T> work) => _thread.Run(_host, work);
+    /// <summary>Runs work in the host's namespace.</summary>
+    public T RunInHost<T>(Func<T> work) => RunIn(_host, work);
 
-    /// <summary>Runs work on a thread that is in another namespace.</summary>
-    public T RunIn<T>(NetworkNamespace netns, Func<T> work) => _thread.Run(netns, work);
+    /// <summary>Runs work in another namespace. Concurrent calls are serialized.</summary>
+    public T RunIn<T>(NetworkNamespace netns, Func<T> work)
+    {
+        lock (_lock)
+        {
+            ObjectDisposedException.ThrowIf(_host.IsClosed, this);
+            return NamespaceSwitch.Run(netns, work);
+        }
+    }
 
     /// <summary>Runs work with a new netfilter socket in a namespace, or in the host's if that is null.</summary>
     public T UseNetfilter<T>(NetworkNamespace? netns, Func<NetlinkSocket, T> work)
     {
-        var socket = _thread.Run(netns ?? _host, NetlinkSocket.OpenNetfilter);
+        var socket = RunIn(netns ?? _host, NetlinkSocket.OpenNetfilter);
         try
         {
             return work(socket);
@@ -92,7 +96,7 @@ internal sealed class NetlinkConnection : IDisposable
     public NetlinkSocket OpenInHost(int receiveBuffer) => OpenIn(_host, receiveBuffer);
 
     public NetlinkSocket OpenIn(NetworkNamespace netns, int receiveBuffer = 0) =>
-        _thread.Run(netns, () => NetlinkSocket.Open(receiveBuffer));
+        RunIn(netns, () => NetlinkSocket.Open(receiveBuffer));
 
     /// <summary>Reads or writes several of the host's sysctls.</summary>
     public T UseSysctls<T>(Func<Sysctls, T> work) => UseSysctls(_host, work);
@@ -121,7 +125,7 @@ internal sealed class NetlinkConnection : IDisposable
         var announces = slave.Type.HasNeighbours && slave.HasIpv6;
         if (hasIpv6 == slave.HasIpv6 && !ignoresRouters && !announces && !slave.KeepsIpv6)
             return;
-        _thread.Run(netns, () =>
+        RunIn(netns, () =>
         {
             // A repair keeps the secret, so that it does not renumber the container.
             if (slave.Slaac is { } slaac && !_sysctls.HasOwnSecret(link))
@@ -160,9 +164,11 @@ internal sealed class NetlinkConnection : IDisposable
     public void Dispose()
     {
         _socket.Dispose();
-        _thread.Dispose();
-        _sysctls.Dispose();
-        _host.Dispose();
+        lock (_lock)
+        {
+            _sysctls.Dispose();
+            _host.Dispose();
+        }
     }
 }
 

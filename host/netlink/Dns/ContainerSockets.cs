@@ -28,10 +28,9 @@ public sealed class ContainerSockets : IDisposable
 
     private readonly NetworkNamespace _container;
     private readonly NetworkNamespace _host;
-    private readonly NamespaceThread _thread;
 
-    internal ContainerSockets(NetworkNamespace container, NetworkNamespace host, NamespaceThread thread) =>
-        (_container, _host, _thread) = (container, host, thread);
+    internal ContainerSockets(NetworkNamespace container, NetworkNamespace host) =>
+        (_container, _host) = (container, host);
 
     /// <summary>Creates an unbound UDP socket and TCP socket.</summary>
     public (Socket Udp, Socket Tcp) CreateListeners(IpFamily family)
@@ -110,7 +109,7 @@ public sealed class ContainerSockets : IDisposable
     internal NetlinkSocket OpenNetlink(int protocol)
     {
         using var container = new HandleReference(_container);
-        return _thread.Run(_container, () => NetlinkSocket.Open(protocol: protocol));
+        return NamespaceSwitch.Run(_container, () => NetlinkSocket.Open(protocol: protocol));
     }
 
     private static Socket Mark(Socket socket)
@@ -136,13 +135,15 @@ public sealed class ContainerSockets : IDisposable
     private Socket Create(IpFamily family, int type)
     {
         using var container = new HandleReference(_container);
-        var (descriptor, error) = _thread.Run(_container, () => (socket((int)family, type | SOCK_CLOEXEC, 0), errno));
+        var (descriptor, error) = NamespaceSwitch.Run(_container, () =>
+            (socket((int)family, type | SOCK_CLOEXEC, 0), errno)
+        );
         return Wrap(CheckCreated(descriptor, error));
     }
 
     /// <summary>
-    /// Enters the namespace for one system call, which saves a query two thread switches. A pool thread must not do
-    /// this, because it would run unrelated work in the container if it failed to switch back.
+    /// Enters the namespace for one system call, without the checks of <see cref="NamespaceSwitch"/>. A pool thread
+    /// must not do this, because it would run unrelated work in the container if it failed to switch back.
     /// </summary>
     private int CreateOnThisThread(IpFamily family, int type, int protocol)
     {

@@ -13,13 +13,8 @@ public sealed partial class NamespaceListeners : IDisposable
     private const int RLIMIT_NOFILE = 7;
 
     private readonly NetworkNamespace _host = NetworkNamespace.OpenCurrent();
-    private readonly NamespaceThread _thread;
 
-    public NamespaceListeners()
-    {
-        _thread = new(_host);
-        RaiseDescriptorLimit();
-    }
+    public NamespaceListeners() => RaiseDescriptorLimit();
 
     /// <summary>Returns the namespace's inode and a current path to it, or null if it does not exist.</summary>
     /// <param name="sandbox">The namespace. An inode of 0 matches any namespace at the path.</param>
@@ -40,13 +35,9 @@ public sealed partial class NamespaceListeners : IDisposable
     }
 
     /// <exception cref="IOException">The namespace no longer exists.</exception>
-    public ContainerSockets Open(Sandbox sandbox) => new(NetworkNamespace.Open(sandbox, "open"), _host, _thread);
+    public ContainerSockets Open(Sandbox sandbox) => new(NetworkNamespace.Open(sandbox, "open"), _host);
 
-    public void Dispose()
-    {
-        _thread.Dispose();
-        _host.Dispose();
-    }
+    public void Dispose() => _host.Dispose();
 
     /// <summary>Raises the soft limit, because systemd's default of 1,024 allows few containers.</summary>
     private static unsafe void RaiseDescriptorLimit()

@@ -42,34 +42,21 @@ public sealed class NamespaceTests : IDisposable
     }
 
     [KernelFact]
-    public void Namespace_thread_survives_an_exception()
+    public void Thread_returns_to_its_namespace_after_nested_work_and_an_exception()
     {
-        var web = _host.AddSandbox("web");
+        const string Current = "/proc/thread-self/ns/net";
+        var (web, before) = (_host.AddSandbox("web"), GetInode(Current));
         using var hostNetns = NetworkNamespace.Open(_host.Path);
         using var sandboxNetns = NetworkNamespace.Open(web.Path);
-        using var thread = new NamespaceThread(hostNetns);
-        Assert.Throws<InvalidOperationException>(() =>
-            thread.Run<int>(sandboxNetns, () => throw new InvalidOperationException("injected failure"))
-        );
-        Assert.Equal(web.Inode, thread.Run(sandboxNetns, () => GetInode("/proc/thread-self/ns/net")));
-        Assert.Equal(hostNetns.Inode, thread.Run(hostNetns, () => GetInode("/proc/thread-self/ns/net")));
-    }
-
-    [KernelFact]
-    public void Namespace_thread_rejects_work_after_failing_to_restore_its_namespace()
-    {
-        var web = _host.AddSandbox("web");
-        using var sandboxNetns = NetworkNamespace.Open(web.Path);
-        var hostNetns = NetworkNamespace.Open(_host.Path);
-        using var thread = new NamespaceThread(hostNetns);
-        thread.Run(sandboxNetns, () =>
+        var inodes = NamespaceSwitch.Run(sandboxNetns, () =>
         {
-            hostNetns.Dispose();
-            return 0;
+            Assert.Throws<InvalidOperationException>(() =>
+                NamespaceSwitch.Run<int>(hostNetns, () => throw new InvalidOperationException("injected failure"))
+            );
+            return (NamespaceSwitch.Run(hostNetns, () => GetInode(Current)), GetInode(Current));
         });
-        var executed = false;
-        Assert.ThrowsAny<IOException>(() => thread.Run(sandboxNetns, () => executed = true));
-        Assert.False(executed);
+        Assert.Equal((hostNetns.Inode, web.Inode), inodes);
+        Assert.Equal(before, GetInode(Current));
     }
 
     [KernelFact]
