@@ -34,7 +34,10 @@ internal sealed class Plugin
     /// The caller's name, sent to ipvland in an HTTP header. Includes the validated container ID, except for GC and
     /// STATUS, which have no container.
     /// </summary>
-    private string Caller => _call.ContainerId.Length > 0 ? $"CNI, container {_call.ContainerId}" : "CNI";
+    private string Caller =>
+        _call.ContainerId.Length > 0
+            ? $"{CniConventions.Caller}, container {_call.ContainerId}"
+            : CniConventions.Caller;
 
     private string Network => _configuration.Network;
 

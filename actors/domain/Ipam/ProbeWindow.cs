@@ -18,7 +18,8 @@ public static class ProbeWindow
 
     /// <summary>
     /// Lists the free addresses of this host's blocks in allocation order. The unowned addresses after its last block
-    /// follow, because a burst of joins uses a new block before a probe of that block could finish.
+    /// follow, because a burst of joins uses a new block before a probe of that block could finish. A host without a
+    /// block expects to get the lowest free one.
     /// </summary>
     /// <param name="releasedBefore">Addresses released after this time are still in cooldown.</param>
     public static IEnumerable<Ip> GetNextFree(
@@ -34,18 +35,37 @@ public static class ProbeWindow
             ? compared.OrderBy(ip => state.Remembered.Find(ip)!.Since)
             : free.Where(ip => state.Remembered.Find(ip) is null);
 
-        var (from, to) = BlockPlan.GetDynamicRange(subnet);
-        var unowned = state
-            .Blocks.Backwards.Where(b => subnet.Prefix.Contains(b.Key) && !BlockPlan.IsLoan(b.Key, state.Spec!))
-            .Take(1)
-            .SelectMany(last => GetFollowing(last.Key.Last, subnet))
-            .TakeWhile(ip => ip >= from && ip <= to && entry?.Blocks.FindLongestMatch(Prefix.Single(ip)) is null);
-        return next.Concat(unowned);
+        return next.Concat(GetUnowned(subnet, state, entry?.Blocks ?? PrefixMap<BlockOwner>.Empty));
     }
 
     /// <summary>Lists the subnet's assignable addresses after the given one.</summary>
     public static IEnumerable<Ip> GetFollowing(Ip address, SubnetSpec subnet) =>
-        Range(address, subnet.LastUsable).Skip(1).Where(ip => subnet.DescribeReservation(ip) is null);
+        GetAssignable(address, subnet).Where(ip => ip != address);
+
+    private static IEnumerable<Ip> GetUnowned(SubnetSpec subnet, HostNetworkState state, PrefixMap<BlockOwner> owners)
+    {
+        var (from, to) = BlockPlan.GetDynamicRange(subnet);
+        var following = state
+            .Blocks.Backwards.Where(b => subnet.Prefix.Contains(b.Key) && !BlockPlan.IsLoan(b.Key, state.Spec!))
+            .Select(last => GetFollowing(last.Key.Last, subnet))
+            .FirstOrDefault();
+        if (
+            following is null
+            && BlockPlan.FindFirstFree(subnet, state.Spec!.Settings, IsTaken, owners.FindEndOfRun) is { } block
+        )
+        {
+            following = GetAssignable(block.First > from ? block.First : from, subnet);
+        }
+
+        return (following ?? []).TakeWhile(ip =>
+            ip >= from && ip <= to && owners.FindLongestMatch(Prefix.Single(ip)) is null
+        );
+
+        bool IsTaken(Prefix candidate) => owners.ContainsKey(candidate) || owners.GetContained(candidate).Any();
+    }
+
+    private static IEnumerable<Ip> GetAssignable(Ip first, SubnetSpec subnet) =>
+        Range(first, subnet.LastUsable).Where(ip => subnet.DescribeReservation(ip) is null);
 
     private static IEnumerable<Ip> GetOwnFree(SubnetSpec subnet, HostNetworkState state, DateTimeOffset releasedBefore)
     {

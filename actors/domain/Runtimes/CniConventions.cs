@@ -15,6 +15,9 @@ public static class CniConventions
     /// </summary>
     public const string UnenforcedBandwidthLabel = "ipvland.bandwidth-unenforced";
 
+    /// <summary>The name that the plugin gives the node for a command without a container, such as STATUS.</summary>
+    public const string Caller = "CNI";
+
     /// <summary>The IPAM type that selects cluster allocation instead of a delegated plugin.</summary>
     public const string BuiltInIpam = "ipvland";
 

@@ -12,6 +12,9 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
     /// </summary>
     public ImmutableArray<string> Addresses { get; init; } = [];
 
+    /// <summary>Whether a container runtime is checking, so that the host prepares its first addresses.</summary>
+    public bool ExpectsContainers { get; init; }
+
     /// <summary>Returns null, because a check changes no network.</summary>
     protected override Result<string>? GetTargetNetwork(IClusterModels models) => null;
 
@@ -42,7 +45,10 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
         if (Expected is { } expectedNetwork && context.ExpectedNetworks.Compare(expectedNetwork, spec) is { } mismatch)
             return mismatch;
         var (id, _) = ReferenceResolver.ResolveNetwork(Network, context.Models);
-        return CheckAttached(id, spec.Name, addresses, context.Models);
+        var result = CheckAttached(id, spec.Name, addresses, context.Models);
+        if (ExpectsContainers && result.Refused is null)
+            context.ExpectContainers(id);
+        return result;
     }
 
     /// <summary>Checks that this host could attach a network with this definition.</summary>

@@ -154,6 +154,9 @@ public sealed record CommandContext
     internal async Task<Refusal?> Attach(NetworkGranted network) =>
         (await _networks.Ask<AttachResult>(network, Timeout)).Refusal;
 
+    internal void ExpectContainers(NetworkId network) =>
+        _networks.Tell(new ExpectContainers(network), ActorRefs.Nobody);
+
     internal Task Detach(NetworkId network) => _networks.Ask<DetachResult>(new Detach(network), Timeout);
 
     /// <summary>Sends a request, and replaces the host IDs in its refusal with host names.</summary>

@@ -175,6 +175,9 @@ internal sealed class HostNetworkActor
             case CompareBlocks:
                 _blocks.Compare();
                 break;
+            case ExpectContainers:
+                PrepareAddresses();
+                break;
             case Lend lend:
                 Run(_blocks.Lend(lend), Requests.Reply);
                 break;
@@ -557,9 +560,18 @@ internal sealed class HostNetworkActor
             }
         );
         _node.CrashPoint("network-bind.journaled");
-        if (refusal is null && bind.ClaimsFirstBlocks && PendingState.IsAttached)
-            _blocks.ClaimFirst();
+        if (refusal is null && bind.ExpectsContainers)
+            PrepareAddresses();
         return refusal;
+    }
+
+    private void PrepareAddresses()
+    {
+        if (!PendingState.IsAttached)
+            return;
+        _blocks.ClaimFirst();
+        if (Setup is not { IsCompleted: false }) // A probe needs the parent link.
+            _lan.ProbeFirst();
     }
 
     /// <summary>Retries refused or lost operations and releases idle resources.</summary>

@@ -37,6 +37,9 @@ public sealed record Lend(NetworkId Network, Ip Address, HostId To, long Epoch) 
 /// <summary>Checks this host's blocks against the registry's latest assignments. There is no reply.</summary>
 public sealed record CompareBlocks(NetworkId Network) : INetworkMessage;
 
+/// <summary>Does the work that this host's first container would otherwise wait for. There is no reply.</summary>
+public sealed record ExpectContainers(NetworkId Network) : INetworkMessage;
+
 /// <summary>Releases this host's address blocks and detaches the network before the host leaves the cluster.</summary>
 public sealed record Depart(NetworkId Network) : INetworkMessage, IRequest<Done>;
 
@@ -83,7 +86,7 @@ public sealed record Bind(NetworkId Network, string Key, bool IsCreator) : Audit
     public ImmutableArray<Prefix> Pools { get; init; } = [];
 
     /// <inheritdoc cref="Runtimes.BindNetworkCommand.ExpectsContainers"/>
-    public bool ClaimsFirstBlocks { get; init; }
+    public bool ExpectsContainers { get; init; }
 }
 
 /// <summary>Removes the container runtime's binding.</summary>

@@ -188,7 +188,7 @@ public sealed record BindDefaultSubnetCommand(NetworkRequest Request, NetworkId 
             {
                 Pools = pools,
                 Protection = ProtectionGap.Record(spec.Options),
-                ClaimsFirstBlocks = true,
+                ExpectsContainers = true,
             }
         );
         return refusal is null ? new NetworkReply(id, context.GetLocalName(id) ?? spec.Name) : refusal;

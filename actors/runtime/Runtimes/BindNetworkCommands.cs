@@ -14,7 +14,7 @@ namespace IpvlanActors.Runtime.Runtimes;
 public sealed record BindNetworkCommand(string Network, string Key, bool IsCreator, RuntimeNetwork Requested)
     : AdminCommand<NetworkReply>(CommandQueue.Networks)
 {
-    /// <summary>Whether containers are likely to follow, so that the host claims its first address blocks.</summary>
+    /// <summary>Whether containers are likely to follow, so that the host prepares its first addresses.</summary>
     public bool ExpectsContainers { get; init; }
 
     /// <summary>Stays the same if the options of <see cref="Requested"/> are cleared later.</summary>
@@ -33,7 +33,7 @@ public sealed record BindNetworkCommand(string Network, string Key, bool IsCreat
         {
             Pools = pools,
             Protection = Protection,
-            ClaimsFirstBlocks = ExpectsContainers && Requested.UsesClusterIpam,
+            ExpectsContainers = ExpectsContainers && Requested.UsesClusterIpam,
         };
         if (await context.Bindings.Bind(bind) is { } refused)
             return refused;

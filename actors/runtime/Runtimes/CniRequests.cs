@@ -124,7 +124,11 @@ internal sealed class CniRequests(CommandContext context, CniNetworks networks)
             command.Addresses.IsEmpty ? OnePerFamily : command.Addresses,
             network
         );
-        var result = await new CheckNetworkCommand(network.Name, null) { Addresses = addresses }.Check(context);
+        var result = await new CheckNetworkCommand(network.Name, null)
+        {
+            Addresses = addresses,
+            ExpectsContainers = command.ExpectsContainers && !definition.IsDelegated,
+        }.Check(context);
         // The network grows with the addresses of another plugin, so it is never full.
         return definition.IsDelegated && result.Refusal?.Code == RefusalCodes.AddressesExhausted
             ? new NetworkReply(context.Models.FindNetworksByName(network.Name).FirstOrDefault(), network.Name)

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;
@@ -159,7 +160,11 @@ internal static class NetworkApi
         };
 
     private static CheckNetworkCommand ToCheck(string name, CheckRequest r) =>
-        new(name, ToExpectedNetwork(r.Wish)) { Addresses = ValidateList(r.Addresses, "addresses") };
+        new(name, ToExpectedNetwork(r.Wish))
+        {
+            Addresses = ValidateList(r.Addresses, "addresses"),
+            ExpectsContainers = Principal.Current.Name == CniConventions.Caller,
+        };
 
     private static NetworkCreatedReply ToCreated(NetworkReply reply) =>
         new(reply.Network.Value, reply.Name) { Warnings = reply.Warnings.IsEmpty ? null : reply.Warnings };

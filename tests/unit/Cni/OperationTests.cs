@@ -1,6 +1,9 @@
 using System.Text.Json.Nodes;
+using Akka.Actor;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Journal.Inspection;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Networks;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Cni;
@@ -100,6 +103,29 @@ public sealed class OperationTests : IAsyncLifetime
         _cni.Host.Container("c1");
         await _cni.AddOrThrow(_cni.Conf(), "c1");
         Assert.Empty(await _cni.GetStatusWarnings(_cni.Conf()));
+    }
+
+    [Fact]
+    public async Task STATUS_claims_the_first_block_of_a_routed_network_and_another_check_does_not()
+    {
+        await Docker.FirstBlockTests.AddHost(_cni.Node);
+        var pods = await _cni.Node.Create("pods", CniNode.Subnet, ("parent", "eth0"), ("ipvlan_mode", "l3"));
+        await _cni.Node.WaitUntilConsistent();
+        await _cni.Node.AssertSuccess<NetworkReply>(new CheckNetworkCommand("pods", null));
+        Assert.Equal(0, await CountBlocks());
+
+        Assert.Empty(await _cni.GetStatusWarnings(_cni.Conf(keys: [("network", "pods"), ("ipam", null)])));
+
+        // Only root may name the caller.
+        Assert.Equal(Environment.IsPrivilegedProcess ? 1 : 0, await CountBlocks());
+
+        // A dry run is answered only after the claim.
+        async Task<int> CountBlocks()
+        {
+            var update = new PrepareUpdateRequest(pods, _cni.Node.View.Networks[pods].Spec!, IsDryRun: true);
+            await _cni.Node.Networks.Ask<object>(new Surrender(pods) { Update = update });
+            return (await _cni.Node.Catalogue()).Networks[pods].Blocks.Count;
+        }
     }
 
     [Fact]

@@ -66,10 +66,45 @@ public sealed class FirstBlockTests : DockerPluginTestBase
         Assert.Equal(expected, (await Node.Catalogue()).Networks[web].Blocks.Count);
     }
 
-    private async Task AddHost()
+    [Fact]
+    public async Task L2_network_is_probed_before_its_first_container_which_skips_a_device_without_waiting()
     {
-        var stamp = new Stamp(Node.Context.Now().At, new HostId(Guid.NewGuid()));
-        Assert.IsType<HostKnown>(await Node.Cluster.Ask<object>(new RegisterHostRequest(stamp, "h2", 1)));
-        await Eventually.True(() => Node.Context.ReadModels.Catalogue.Current.Hosts.Count == 2, "h2 is registered");
+        Machine.Kernel.SetProbeResponse("10.1.0.2", "02:00:00:00:00:0a");
+
+        var pool = await CreateNetwork('a', Subnet, Parent);
+
+        await Eventually.True(() => Machine.Kernel.AddressProbes.Count == 2, "the device and a proxy are probed");
+        Assert.True(Assert.Single(Node.View.Networks).Value.Blocks.IsEmpty);
+        await StartContainer(pool, 'a', 'b', "10.1.0.3/16");
+        Assert.Single(Machine.Kernel.AddressProbes, probe => probe.Contains(Ip.Parse("10.1.0.3")));
+    }
+
+    [Fact]
+    public async Task Host_without_a_block_probes_the_lowest_block_that_no_other_host_owns()
+    {
+        var other = await AddHost();
+        var web = await Node.Create("web", Subnet, Parent);
+        var claim = new ClaimBlockRequest(other, web, Prefix.Parse(Subnet), null, 0);
+        Assert.IsType<BlockGranted>(await Node.Cluster.Ask<object>(claim));
+        await Eventually.True(
+            () => Node.Context.ReadModels.Catalogue.Current.Networks.GetValueOrDefault(web)?.Blocks.Count == 1,
+            "h2 has a block"
+        );
+        await CallOk("IpamDriver.RequestPool", Pool(Subnet, "web"));
+
+        await CallOk("NetworkDriver.CreateNetwork", Network('a', Subnet, "ipvland", ("network", "web")));
+
+        await Eventually.True(() => Machine.Kernel.AddressProbes.Count > 0, "the first addresses are probed");
+        Assert.Equal(Ip.Parse("10.1.0.64"), Machine.Kernel.AddressProbes[0].Min());
+    }
+
+    private Task<Stamp> AddHost() => AddHost(Node);
+
+    internal static async Task<Stamp> AddHost(TestNode node)
+    {
+        var stamp = new Stamp(node.Context.Now().At, new HostId(Guid.NewGuid()));
+        Assert.IsType<HostKnown>(await node.Cluster.Ask<object>(new RegisterHostRequest(stamp, "h2", 1)));
+        await Eventually.True(() => node.Context.ReadModels.Catalogue.Current.Hosts.Count == 2, "h2 is registered");
+        return stamp;
     }
 }

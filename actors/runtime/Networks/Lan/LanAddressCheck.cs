@@ -41,6 +41,7 @@ internal sealed class LanAddressCheck(HostNetworkActor network, NodeContext node
     private TimeSpan? _refreshedAt;
     private Ip? _lastProbed;
     private bool _isCheckingConflicts;
+    private bool _hasProbedFirst;
 
     private ImmutableArray<ProbeReply> Conflicts =>
         node.ReadModels.LanConflicts.Current.GetValueOrDefault(network.Id, []);
@@ -108,6 +109,24 @@ internal sealed class LanAddressCheck(HostNetworkActor network, NodeContext node
             GetDemand(state.Spec!.FindSubnet(address)!).RecordRequest(address);
         probes.Start();
         return null;
+    }
+
+    /// <summary>
+    /// Probes ahead as if each subnet had just been used. Does so only once, because a runtime that keeps checking an
+    /// idle network must not cause broadcasts forever.
+    /// </summary>
+    public void ProbeFirst()
+    {
+        if (_hasProbedFirst || !probes.IsEnabled)
+            return;
+        _hasProbedFirst = true;
+        foreach (var demand in network.PendingState.Spec!.Subnets.Select(GetDemand))
+        {
+            demand.LastUsedAt = probes.Now;
+            probes.EnqueueLater(demand.Subnet.Prefix, () => GetStale(demand));
+        }
+
+        probes.Start();
     }
 
     /// <summary>

@@ -87,7 +87,7 @@ internal sealed class PodNetwork(EnrolmentService enrolment, KubernetesApi api, 
             return $"{gap.Description} as the chart's values specify.";
         if (FindEncryptionProblem() is { } encryption)
             return encryption;
-        var check = await enrolment.Ask(new CheckNetworkCommand(Name, null));
+        var check = await enrolment.Ask(new CheckNetworkCommand(Name, null) { ExpectsContainers = true });
         if (check.Refusal is { } refusal)
             return refusal.Text;
         var hasBlocks = models.View.Current.Networks.GetValueOrDefault(check.Value.Network)?.Blocks.Count > 0;
