@@ -12,7 +12,7 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import Any
 
-from container_network import PORT, TIMEOUT_S, ContainerNetwork, Site, run
+from container_network import PORT, TIMEOUT_S, ContainerNetwork, Site, Table, run
 from etcd import Member, run_etcd
 from hosts import Host, wait_for
 from namespaces import inside, ip
@@ -59,7 +59,9 @@ class CniNetwork(ContainerNetwork):
 
 
 class Ipvland(CniNetwork):
+    """A runtime with CNI 1.1 calls STATUS before it starts a container."""
     label = "ipvland"
+    has_status = True
 
     def __init__(self, site: Site, programs: Path) -> None:
         super().__init__(site)
@@ -72,12 +74,24 @@ class Ipvland(CniNetwork):
         self.site.server.request("/v1/networks", {"name": name, "subnets": [str(subnet)], "options": options})
         self.site.forward_to_macvlan(subnet)
         self.site.wait_for_network(subnet)
-        return {"type": "ipvland", "network": name, "socket": str(self.site.server.socket)}
+        return {"cniVersion": "1.1.0", "type": "ipvland", "network": name, "socket": str(self.site.server.socket)}
+
+    def create(self, name: str, subnet: IPv4Network, containers: list[str]) -> None:
+        super().create(name, subnet, containers)
+        if self.has_status:
+            self._call("STATUS", "")
 
     def remove(self) -> None:
         super().remove()
         server = self.site.server
         run(server.name, f"{self._programs}/ipvlanctl --socket {server.socket} network rm {self._name}")
+
+
+class IpvlandWithoutStatus(Ipvland):
+    """The first ADD has to claim a block."""
+    label = "ipvland, without STATUS"
+    key = "no-status"
+    has_status = False
 
 
 class Reference(CniNetwork):
@@ -93,6 +107,7 @@ class Reference(CniNetwork):
 class Flannel(CniNetwork):
     """Follows flannel's host-gw backend. flanneld leases its subnet when it starts, so the lease is not timed."""
     label = "flannel stand-in"
+    key = "flannel"
 
     def __init__(self, site: Site, members: list[Member]) -> None:
         super().__init__(site)
@@ -118,11 +133,15 @@ def _install_routes(host: Host, watcher: "subprocess.Popen[str]") -> None:
 
 
 @contextmanager
-def run_cni_networks(site: Site, programs: Path) -> Iterator[list[ContainerNetwork]]:
+def run_cni_networks(site: Site, programs: Path, skipped: list[str]) -> Iterator[Table]:
+    systems = [Ipvland(site, programs), IpvlandWithoutStatus(site, programs), Reference(site)]
     with ExitStack() as cleanup:
-        members = cleanup.enter_context(run_etcd(site.hosts, site.directory, TIMEOUT_S))
-        for member in members:
-            watcher = member.watch(LEASES)
-            cleanup.callback(watcher.kill)
-            threading.Thread(target=_install_routes, args=(member.host, watcher), daemon=True).start()
-        yield [Ipvland(site, programs), Reference(site), Flannel(site, members)]
+        if Flannel.key not in skipped:
+            print("Stand-in: flannel is a lease in etcd, route watchers, bridge and host-local, without flanneld.")
+            members = cleanup.enter_context(run_etcd(site.hosts, site.directory, TIMEOUT_S))
+            for member in members:
+                watcher = member.watch(LEASES)
+                cleanup.callback(watcher.kill)
+                threading.Thread(target=_install_routes, args=(member.host, watcher), daemon=True).start()
+            systems.append(Flannel(site, members))
+        yield Table("CNI ADD", site.link_kind, [system for system in systems if system.key not in skipped])

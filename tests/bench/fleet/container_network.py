@@ -55,8 +55,8 @@ class Site:
         """Puts the client on an L2 network, as its gateway."""
         ip([f"address add {subnet[1]}/{subnet.prefixlen} dev eth1"], "-n", self.client.name)
 
-    def wait_for_network(self, subnet: IPv4Network) -> None:
-        """Waits until ipvland's network is ready on all hosts."""
+    def wait_for_network(self, subnet: IPv4Network | str) -> None:
+        """Waits until ipvland's network, identified by its subnet or its name, is ready on all hosts."""
         def find_problem(host: Host) -> str:
             states = [network["state"] for network in host.request("/v1/networks") if str(subnet) in str(network)]
             return "" if states == ["ready"] else f"has the network {subnet} in the states {states}"
@@ -67,6 +67,7 @@ class Site:
 class ContainerNetwork(ABC):
     """One system. Each round creates a network with a new subnet, so that no cached neighbour or route applies."""
     label: str
+    key = ""  # its name in --skip, unless the table needs it
 
     def __init__(self, site: Site) -> None:
         self.site = site
@@ -83,6 +84,15 @@ class ContainerNetwork(ABC):
     @abstractmethod
     def remove(self) -> None:
         """Removes the containers and the network."""
+
+
+@dataclass
+class Table:
+    """The systems of one comparison. The first is ipvland."""
+    title: str
+    kind: str
+    systems: list[ContainerNetwork]
+    follows_creation: bool = False  # starts only the first container, as soon as its network has been created
 
 
 def run(namespace: str, command: str, stdin: str = "", environment: dict[str, str] | None = None) -> str:

@@ -11,7 +11,7 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import Any
 
-from container_network import PORT, TIMEOUT_S, ContainerNetwork, Site, run
+from container_network import PORT, TIMEOUT_S, ContainerNetwork, Site, Table, run
 from hosts import Host, wait_for
 from namespaces import inside, ip
 
@@ -79,6 +79,8 @@ class Dockerd:
 
 
 class DockerNetwork(ContainerNetwork):
+    has_subnet = True
+
     def __init__(self, site: Site, dockerds: dict[Host, Dockerd]) -> None:
         super().__init__(site)
         self.docker = dockerds[site.server]
@@ -87,7 +89,7 @@ class DockerNetwork(ContainerNetwork):
 
     def create(self, name: str, subnet: IPv4Network, containers: list[str]) -> None:
         self.name, self._containers = name, containers
-        self.docker.run(f"network create --subnet {subnet} {self.options} {name}")
+        self.docker.run(f"network create {f'--subnet {subnet}' if self.has_subnet else ''} {self.options} {name}")
 
     def start(self, container: str) -> tuple[str, int]:
         self.run_container(self.docker, container)
@@ -125,7 +127,20 @@ class Bridge(DockerNetwork):
         return self.site.server.address, port
 
 
+class IpvlandNat(Bridge):
+    """The network of the README's Compose file."""
+    label = "ipvland"
+    has_subnet = False
+
+    def create(self, name: str, subnet: IPv4Network, containers: list[str]) -> None:
+        self.options = f"-d {self.docker.driver} --ipam-driver {self.docker.driver} -o nat=on"
+        super().create(name, subnet, containers)
+        self.site.wait_for_network(repr(name))
+
+
 class Ipvlan(DockerNetwork):
+    key = "ipvlan"
+
     def __init__(self, site: Site, dockerds: dict[Host, Dockerd]) -> None:
         super().__init__(site, dockerds)
         self.label = f"{site.link_kind} driver"
@@ -141,8 +156,8 @@ class Macvlan(DockerNetwork):
 
     def create(self, name: str, subnet: IPv4Network, containers: list[str]) -> None:
         self.options = self.options or "-d macvlan -o parent=eth1"
-        super().create(name, subnet, containers)
         self.site.add_gateway(subnet)
+        super().create(name, subnet, containers)
 
 
 class IpvlandMacvlan(Macvlan):
@@ -153,18 +168,19 @@ class IpvlandMacvlan(Macvlan):
         self.options = f"-d {self.docker.driver} --ipam-driver {self.docker.driver} -o parent=eth1 -o link=macvlan"
         self.options += f" -o address_probe={self.probe}"
         super().create(name, subnet, containers)
-        self.site.wait_for_network(subnet)
 
 
 class UnprobedMacvlan(IpvlandMacvlan):
     """Like Docker's driver, it does not check whether a device has the address."""
     label = "ipvland, address_probe=off"
+    key = "unprobed"
     probe = "off"
 
 
 class Overlay(DockerNetwork):
     """Hosts have no address in an overlay network, so the client is a container."""
     label = "Swarm overlay"
+    key = "overlay"
 
     def create(self, name: str, subnet: IPv4Network, containers: list[str]) -> None:
         self.options = "-d overlay --attachable"
@@ -194,18 +210,32 @@ def create_image(directory: Path) -> Path:
     return image
 
 
+def create_tables(site: Site, dockerds: dict[Host, Dockerd], skipped: list[str]) -> dict[str, Table]:
+    """Returns the tables by their name in --only."""
+    def create(*systems: type[DockerNetwork]) -> list[ContainerNetwork]:
+        return [system(site, dockerds) for system in systems if system.key not in skipped]
+
+    return {
+        "docker": Table("docker run", site.link_kind, create(Ipvland, Bridge, Ipvlan, Overlay)),
+        "nat": Table("nat=on", "macvlan", create(IpvlandNat, Bridge)),
+        "macvlan": Table("link=macvlan", "macvlan", create(IpvlandMacvlan, UnprobedMacvlan, Macvlan)),
+        "new-macvlan": Table("link=macvlan, just created", "macvlan", create(IpvlandMacvlan, Macvlan), True),
+    }
+
+
 @contextmanager
-def run_docker_networks(site: Site, dockerds: dict[Host, Dockerd]) -> Iterator[dict[str, list[ContainerNetwork]]]:
-    """Yields the systems to compare, by the name of their table."""
+def run_docker(site: Site, dockerds: dict[Host, Dockerd], tables: list[Table]) -> Iterator[None]:
+    """Starts the server's dockerd, or a swarm of all hosts if a table needs one."""
     image = create_image(site.directory)
+    needs_swarm = any(isinstance(system, Overlay) for table in tables for system in table.systems)
+    first, *others = dockerds.values() if needs_swarm else [dockerds[site.server]]
     with ExitStack() as cleanup:
-        for dockerd in dockerds.values():
+        for dockerd in first, *others:
             cleanup.enter_context(dockerd.running())
             dockerd.run(f"import {image} {IMAGE}")
-        first, *others = dockerds.values()
-        first.run(f"swarm init --advertise-addr {first.host.address}")
-        token = first.run("swarm join-token --quiet manager")
+        if needs_swarm:
+            first.run(f"swarm init --advertise-addr {first.host.address}")
         for dockerd in others:
+            token = first.run("swarm join-token --quiet manager")
             dockerd.run(f"swarm join --advertise-addr {dockerd.host.address} --token {token} {first.host.address}")
-        yield {"docker run": [system(site, dockerds) for system in (Ipvland, Bridge, Ipvlan, Overlay)],
-               "link=macvlan": [system(site, dockerds) for system in (IpvlandMacvlan, UnprobedMacvlan, Macvlan)]}
+        yield
