@@ -77,10 +77,18 @@ public sealed class NetworkOption(string key, string help)
             : name == Key || Aliases.Contains(name);
 
     /// <returns>The raw value, or null if the option is not set.</returns>
-    public string? GetRawValue(ImmutableSortedDictionary<string, string> options) =>
-        options.TryGetValue(Key, out var value)
-            ? value
-            : Aliases.Select(name => options.GetValueOrDefault(name)).FirstOrDefault(other => other is not null);
+    public string? GetRawValue(ImmutableSortedDictionary<string, string> options)
+    {
+        if (options.TryGetValue(Key, out var value))
+            return value;
+        foreach (var name in Aliases)
+        {
+            if (options.TryGetValue(name, out value))
+                return value;
+        }
+
+        return null;
+    }
 
     /// <returns>The effective value: the normalized input, or the default.</returns>
     public string GetValue(ImmutableSortedDictionary<string, string> options) =>
