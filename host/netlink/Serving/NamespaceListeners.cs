@@ -21,6 +21,9 @@ public sealed partial class NamespaceListeners : IDisposable
     /// <exception cref="IOException">The namespace exists but cannot be opened.</exception>
     public static Sandbox? Locate(Sandbox sandbox)
     {
+        // Docker's namespaces are polled until they appear, and an exception would cost far more than this check.
+        if (sandbox.Inode == 0 && !NetworkNamespace.Exists(sandbox.Path))
+            return null;
         try
         {
             using var found =
