@@ -47,6 +47,9 @@ internal sealed class ChangeReader
     {
         if (!LinkReplies.TryParse(message, out var link))
             return KernelChanges.Links;
+        // A container's link waits on the host until its runtime moves it. The move is then reported as a deletion.
+        if (Ownership.IsTemporaryName(link.Link.Name.Value))
+            return KernelChanges.Slaves;
         if (_links.TryGetValue(link.Link.Index, out var before) && before == link)
             return KernelChanges.Slaves;
         _links[link.Link.Index] = link;

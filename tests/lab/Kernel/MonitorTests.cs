@@ -57,6 +57,18 @@ public sealed class MonitorTests : IDisposable
     }
 
     [KernelFact]
+    public void Link_that_waits_for_its_runtime_is_a_slave_change_until_it_leaves_the_host()
+    {
+        var web = _host.AddSandbox("web");
+        var name = KernelHost.Slave('b', web, "10.1.0.2/16").TemporaryName;
+        using var watch = _host.Kernel.Watch(_changes.Add);
+        _host.Ip($"link add {name} type veth peer name other netns {KernelText.GetNamespaceName(web)}");
+        Assert.Equal(KernelChanges.Slaves, NextChange());
+        _host.Ip($"link set {name} netns {KernelText.GetNamespaceName(web)}");
+        Assert.Equal(KernelChanges.Links, NextChange() & KernelChanges.Links);
+    }
+
+    [KernelFact]
     public void Monitor_coalesces_a_burst_of_changes()
     {
         using var watch = _host.Kernel.Watch(_changes.Add);
