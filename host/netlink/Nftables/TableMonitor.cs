@@ -56,7 +56,10 @@ internal sealed class TableMonitor : IDisposable
                 _isIgnored?.Invoke(message.PortId) == true
                 || !message.TryReadHeader(out nfgenmsg _, out var attributes)
             )
+            {
                 continue;
+            }
+
             var type = message.Type & byte.MaxValue;
             var chain = type is NFT_MSG_NEWRULE or NFT_MSG_DELRULE ? NFTA_RULE_CHAIN : NFTA_CHAIN_NAME;
             var table = NftReader.Find(attributes, Netfilter.NFTA_TABLE_NAME).Text;

@@ -3,7 +3,6 @@ using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Policy;
 using IpvlanActors.Tests.Lab.Kernel;
 using Xunit;
-using static IpvlanActors.Tests.Lab.Policy.Matrix;
 
 namespace IpvlanActors.Tests.Lab.Policy;
 
