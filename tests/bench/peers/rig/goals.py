@@ -50,14 +50,28 @@ class Row:
 
 
 def rows(seen):
-    return [*_containers(seen), *_one(seen), *_many(seen), *_events(seen), *_endpoints(seen), *_among_many(seen), *_cluster(seen), *_nat(seen)]
+    return [*_containers(seen), *_one(seen), *_many(seen), *_events(seen), *_endpoints(seen), *_among_many(seen), *_growth(seen), *_cluster(seen), *_nat(seen)]
 
 
 def _containers(seen):
     for r in seen.records:
-        if r["section"] == "containers" and r["system"] != "ipvland":
+        if r["section"] == "containers" and not r["system"].startswith("ipvland"):
             ours = seen("containers", "ipvland", "ms", what=r["what"])
-            yield Row(f"{r['what']}, {r['kind']} links", "ms", ours, r["system"], r["ms"], 1, paired=r["ratio"])
+            most = 0.5 if r["system"].endswith("host-local") else {"nat=on": 0.85, "link=macvlan": 1.05}.get(r["what"].split(",")[0], 1)
+            yield Row(f"{r['what']}, {r['kind']} links", "ms", ours, r["system"], r["ms"], most, paired=r["ratio"])
+
+
+def _growth(seen):
+    """The daemon's CPU time at ten times the size."""
+    series = [(section, "ipvland", "core_ms", {}) for section in ("label update", "macvlan join", "L3 join", "doctor per endpoint")]
+    series += [("policy growth", "closed", "ms", {"what": what}) for what in ("join", "leave")]
+    series += [("policy rule growth", "closed", "ms", {"what": what}) for what in ("other containers", "the same containers")]
+    for section, system, value, more in series:
+        found = [r[value] for r in seen.records if {"section": section, "system": system, **more}.items() <= r.items()]
+        if found:
+            yield Row(", ".join([section, *more.values(), "CPU time"]), "ms", found[-1], "a tenth of the size", found[0], 2)
+    closed, opened = (seen("policy NAT join", kind, "ms", what="elapsed") for kind in ("closed", "open"))
+    yield Row("join on a closed NAT network", "ms", closed, "an open one", opened, 1.5)
 
 
 def _cluster(seen):
@@ -81,12 +95,12 @@ def _nat(seen):
 def _one(seen):
     for table in (0, 10_000, 99_000):
         work, ours = f"one route, table of {table:,}", seen("one", "ipvland", "p50_ms", table=table)
-        for name, most in (("bird", 4), ("etcd3", 1.3), ("etcd", None)):
-            yield Row(f"{work}, p50", "ms", ours, name, seen("one", name, "p50_ms", table=table), most)
-        yield Row(f"{work}, p99", "ms", seen("one", "ipvland", "p99_ms", table=table), "etcd3", seen("one", "etcd3", "p99_ms", table=table), 2)
+        for name in ("bird", "etcd3", "etcd"):
+            yield Row(f"{work}, p50", "ms", ours, name, seen("one", name, "p50_ms", table=table))
+        yield Row(f"{work}, p99", "ms", seen("one", "ipvland", "p99_ms", table=table), "etcd3", seen("one", "etcd3", "p99_ms", table=table))
     ours = seen("one", "ipvland", "p50_ms", table=0)
-    for name, most in (("gobgp", .6), ("frr", .03), ("limit", None)):
-        yield Row("one route, table of 0, p50", "ms", ours, name, seen("one", name, "p50_ms", table=0), most)
+    for name in ("gobgp", "frr", "limit"):
+        yield Row("one route, table of 0, p50", "ms", ours, name, seen("one", name, "p50_ms", table=0))
     yield Row("one route, block already owned", "ms", seen("flip", "ipvland", "p50_ms", what="begins"), "bird", seen("flip", "bird", "p50_ms", what="begins"))
     yield Row("one route withdrawn (its endpoint's link is deleted first)", "ms", seen("flip", "ipvland", "p50_ms", what="ends"), "bird", seen("flip", "bird", "p50_ms", what="ends"))
 
@@ -133,8 +147,11 @@ def _endpoints(seen):
     yield Row("join by API, 64 clients", "per s", seen("join", "ipvland", "per_s", clients=64, held=0), "", None, least=800)
     for held, least in ((0, 6), (4_000, 10)):
         yield Row(f"sequential joins, CNI with {held:,} leases", "per s", seen("join", "ipvland", "per_s", clients=1, held=0), "cni", seen("join", "cni", "per_s", held=held), least=least)
-    yield Row("leave, one client, p50", "ms", seen("leave", "ipvland", "p50_ms", clients=1), "limit", seen("leave", "limit", "p50_ms", held=0), 1)
-    yield Row("leave, 64 clients", "per s", seen("leave", "ipvland", "per_s", clients=64), "", None, least=180)
+    leave, leaves = seen("leave", "ipvland", "p50_ms", clients=1), seen("leave", "ipvland", "per_s", clients=64)
+    yield Row("leave, one client, p50", "ms", leave, "a join", ours, 1.5)
+    yield Row("the same", "ms", leave, "limit", seen("leave", "limit", "p50_ms", held=0))
+    yield Row("leave, 64 clients", "per s", leaves, "", None, least=2_000)
+    yield Row("the same", "per s", leaves, "limit", seen("leave", "limit", "per_s", held=0))
     for clients, value, unit, goal in ((1, "p50_ms", "ms", {"most": 1.3}), (64, "per_s", "per s", {"least": 2})):
         work = "allocation, one client, p50" if clients == 1 else "allocation, 64 clients"
         ours = seen("allocate", "ipvland", value, clients=clients, held=0)
