@@ -12,7 +12,7 @@ internal static class FirewallChecks
 {
     public const string Check = "firewall";
 
-    /// <param name="listRuleset">Returns the output of <c>nft --json list ruleset</c>, or null if it fails.</param>
+    /// <param name="listRuleset">Returns other programs' tables as nft's JSON, or null if that fails.</param>
     /// <param name="machine">The source of the routing table, or null for this machine.</param>
     /// <param name="kernel">The host's links, or null to check only the parents and the default route.</param>
     /// <param name="hasPeers">Whether the cluster has other hosts.</param>
@@ -35,7 +35,7 @@ internal static class FirewallChecks
         if (networks.Count == 0)
             return [];
         if (await Read(listRuleset) is not { } ruleset)
-            return [CheckResult.Passed("not checked: 'nft --json list ruleset' is not installed or failed")];
+            return [CheckResult.Passed("not checked: nft is not installed, or failed to list the tables")];
         var nat = new NatFirewallChecks(view, ruleset, machine ?? new("/"));
         List<HealthCondition> findings =
         [

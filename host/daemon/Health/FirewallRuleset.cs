@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using IpvlanActors.Domain.Nat;
 
@@ -70,12 +71,12 @@ internal sealed class FirewallRuleset
         Drop,
     }
 
-    /// <summary>Parses the output of <c>nft --json list ruleset</c>.</summary>
+    /// <summary>Parses the JSON documents that nft has printed for some tables.</summary>
     /// <param name="hasIptables">Whether the daemon can add its own rules to iptables' FORWARD chains.</param>
     public static FirewallRuleset Parse(string json, bool hasIptables = false)
     {
         var (ruleset, dormant) = (new FirewallRuleset(), new HashSet<(string, string)>());
-        foreach (var item in Items(Get(JsonElement.Parse(json), "nftables")))
+        foreach (var item in ParseDocuments(json).SelectMany(document => Items(Get(document, "nftables"))))
         {
             var (kind, body) = Unwrap(item);
             var (family, table) = (Text(Get(body, "family")), Text(Get(body, "table")));
@@ -85,7 +86,7 @@ internal sealed class FirewallRuleset
                 dormant.Add((family, chain.Name));
             else if (kind == "table" && HasOwnerFlag(Get(body, "flags")))
                 ruleset._ownedTables.Add((family, chain.Name));
-            else if (hook.Length > 0 && !dormant.Contains((family, table)) && !IsNatTable(table))
+            else if (hook.Length > 0 && !dormant.Contains((family, table)))
                 ruleset._baseChains.Add((chain, hook, Text(Get(body, "policy")) == "drop"));
             else if (kind is "set" or "map")
                 ruleset._sets[(family, table, $"@{chain.Name}")] = Get(body, "elem");
@@ -129,7 +130,14 @@ internal sealed class FirewallRuleset
 
     public bool HasRules(FirewallChain chain) => _rules.ContainsKey(chain);
 
-    private static bool IsNatTable(string name) => name is NatRules.Table or $"{NatRules.Table}_guard ";
+    private static List<JsonElement> ParseDocuments(string json)
+    {
+        var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(json), new() { AllowMultipleValues = true });
+        var documents = new List<JsonElement>();
+        while (reader.Read())
+            documents.Add(JsonElement.ParseValue(ref reader));
+        return documents;
+    }
 
     /// <summary>ufw's last chain has such a rule after <c>ufw default reject routed</c>.</summary>
     private static bool RejectsAll(JsonElement rule) =>

@@ -9,15 +9,16 @@ namespace IpvlanActors.Netlink.Nftables;
 /// </summary>
 internal sealed class GuardTable(NetlinkConnection connection, string original) : IDisposable
 {
+    private readonly string _name = GetName(original);
+    private readonly NftTableWriter _writer = new() { TableFlags = NFT_TABLE_F_OWNER };
+    private NetlinkSocket? _socket;
+    private bool _isUnsupported;
+
     /// <summary>
     /// nft drops the final space when it loads a saved ruleset. Otherwise that file would name this table, and a reload
     /// would fail because the table has an owner.
     /// </summary>
-    private readonly string _name = $"{original}_guard ";
-
-    private readonly NftTableWriter _writer = new() { TableFlags = NFT_TABLE_F_OWNER };
-    private NetlinkSocket? _socket;
-    private bool _isUnsupported;
+    public static string GetName(string original) => $"{original}_guard ";
 
     /// <summary>Writes the difference from the last contents, or deletes the table if they are empty.</summary>
     public void Write(NftTable table)

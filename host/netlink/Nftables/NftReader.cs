@@ -12,7 +12,7 @@ internal sealed class NftReader(NetlinkSocket socket, byte family, string table)
     private delegate T Parser<T>(AttributeReader attributes);
 
     /// <summary>Lists the names of the namespace's tables, in all families.</summary>
-    public static List<string> ListTables(NetlinkSocket socket) =>
+    public static List<(byte Family, string Name)> ListTables(NetlinkSocket socket) =>
         socket.Dump(
             "nft list tables",
             (ref writer, sequence) =>
@@ -21,10 +21,10 @@ internal sealed class NftReader(NetlinkSocket socket, byte family, string table)
                 writer.Header(default(nfgenmsg));
                 writer.End();
             },
-            (NetlinkMessage message, out string name) =>
+            (NetlinkMessage message, out (byte, string) table) =>
             {
-                var isValid = message.TryReadHeader(out nfgenmsg _, out var attributes);
-                name = isValid ? Find(attributes, Netfilter.NFTA_TABLE_NAME).Text : "";
+                var isValid = message.TryReadHeader(out nfgenmsg header, out var attributes);
+                table = (header.nfgen_family, isValid ? Find(attributes, Netfilter.NFTA_TABLE_NAME).Text : "");
                 return isValid;
             }
         );

@@ -11,18 +11,32 @@ namespace IpvlanActors.Daemon.Features.Macvlan;
 /// <summary>A MAC address for each container, on networks with <c>link=macvlan</c>.</summary>
 internal sealed class MacvlanFeature : Feature
 {
+    private const int MaxThreads = 64;
+
     public override IEnumerable<HealthCheck> Checks => [new("mac-filter", Runs.InDoctor, CheckFilters)];
 
     public override NodeFeature Load(NodeContext node, DaemonSettings settings, NodeParts parts) =>
         new() { Conditions = MacConditions.Evaluate };
 
-    private static IEnumerable<HealthCondition> CheckFilters(CheckContext c) =>
-        c
-            .View.Networks.Values.Where(n =>
-                n.Spec is { HasOwnMacs: true, IsIsolated: false, Parents.InContainer: false }
-            )
-            .Select(network => CheckFilter(network, c.View, c.Kernel))
-            .OfType<HealthCondition>();
+    /// <summary>A probe blocks for almost a second if nothing replies, so the networks share several threads.</summary>
+    private static async Task<IEnumerable<HealthCondition>> CheckFilters(CheckContext c)
+    {
+        var (view, kernel) = (c.View, c.Kernel);
+        var networks = view
+            .Networks.Values.Where(n => n.Spec is { HasOwnMacs: true, IsIsolated: false, Parents.InContainer: false })
+            .ToList();
+        var probes = networks
+            .Chunk((networks.Count / MaxThreads) + 1)
+            .Select(chunk =>
+                Task.Factory.StartNew(
+                    () => Array.ConvertAll(chunk, network => CheckFilter(network, view, kernel)),
+                    CancellationToken.None,
+                    TaskCreationOptions.LongRunning,
+                    TaskScheduler.Default
+                )
+            );
+        return (await Task.WhenAll(probes)).SelectMany(findings => findings).OfType<HealthCondition>();
+    }
 
     /// <summary>Finds a switch that passes the parent's frames, but not a container's.</summary>
     /// <returns>Null if no router replies to the parent, which leaves the question open.</returns>
