@@ -10,8 +10,8 @@ public static class NftProgram
 
     /// <summary>Returns a JSON document for each IP table of another program, or null if any cannot be read.</summary>
     /// <remarks>
-    /// nft needs about a second for ipvland's tables on a large host, even for <c>list tables</c>. It skips them only if
-    /// it is started for a single table.
+    /// nft needs about a second for ipvland's tables on a large host, even for <c>list tables</c>. It skips them only
+    /// if it is started for a single table.
     /// </remarks>
     public static string? ListRuleset()
     {

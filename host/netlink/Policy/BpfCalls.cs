@@ -8,7 +8,6 @@ namespace IpvlanActors.Netlink.Policy;
 internal static unsafe partial class BpfCalls
 {
     private const uint HashMap = 1;
-    private const uint NoPreallocation = 1;
     private const uint SocketFilter = 1;
     private const int NameLength = 16;
 
@@ -24,9 +23,13 @@ internal static unsafe partial class BpfCalls
         GetInfo = 15,
     }
 
+    /// <summary>
+    /// Preallocates the elements. Otherwise the kernel takes them from a small cache that it refills asynchronously,
+    /// and a burst of additions can fail with ENOMEM.
+    /// </summary>
     public static SafeFileHandle CreateMap(string name, uint keyLength, uint capacity)
     {
-        Span<uint> request = [HashMap, keyLength, 1, capacity, NoPreallocation, 0, 0, 0, 0, 0, 0];
+        Span<uint> request = [HashMap, keyLength, 1, capacity, 0, 0, 0, 0, 0, 0, 0];
         Encoding.ASCII.GetBytes(name, MemoryMarshal.AsBytes(request[7..]));
         return ToHandle(Call(Command.CreateMap, request), "bpf(BPF_MAP_CREATE)");
     }
@@ -53,7 +56,7 @@ internal static unsafe partial class BpfCalls
         const uint Length = (6 * sizeof(uint)) + NameLength;
         var info = stackalloc uint[(int)Length / sizeof(uint)];
         if (Call<ulong>(Command.GetInfo, [GetNumber(map) | ((ulong)Length << 32), (ulong)info]) != 0)
-            throw NetlinkException.FromErrno("bpf(BPF_OBJ_GET_INFO_BY_FD)");
+            throw GetLastError("bpf(BPF_OBJ_GET_INFO_BY_FD)");
         return (info[0], info[1], info[2], Marshal.PtrToStringUTF8((nint)(info + 6))!);
     }
 
@@ -67,9 +70,7 @@ internal static unsafe partial class BpfCalls
 
     /// <summary>Returns the error, or null.</summary>
     public static KernelFault? Add(SafeFileHandle map, byte[] key) =>
-        Call(Command.UpdateElement, map, key, [1])
-            ? null
-            : NetlinkException.FromErrno("bpf(BPF_MAP_UPDATE_ELEM)").Fault;
+        Call(Command.UpdateElement, map, key, [1]) ? null : GetLastError("bpf(BPF_MAP_UPDATE_ELEM)").Fault;
 
     /// <summary>Fails only if the key is missing.</summary>
     public static void Remove(SafeFileHandle map, byte[] key) => Call(Command.DeleteElement, map, key, null);
@@ -86,8 +87,11 @@ internal static unsafe partial class BpfCalls
 
     public static uint GetNumber(SafeFileHandle file) => (uint)file.DangerousGetHandle();
 
+    private static NetlinkException GetLastError(string operation) =>
+        new(Errno.Fault(Marshal.GetLastPInvokeError(), operation));
+
     private static SafeFileHandle ToHandle(nint result, string operation) =>
-        result < 0 ? throw NetlinkException.FromErrno(operation) : new(result, ownsHandle: true);
+        result < 0 ? throw GetLastError(operation) : new(result, ownsHandle: true);
 
     private static bool Call(Command command, SafeFileHandle map, byte[]? key, byte[]? value)
     {
@@ -109,7 +113,7 @@ internal static unsafe partial class BpfCalls
             return SystemCall(number, (nint)command, attributes, request.Length * sizeof(T));
     }
 
-    [LibraryImport("libc", EntryPoint = "syscall")]
+    [LibraryImport("libc", EntryPoint = "syscall", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static partial nint SystemCall(nint number, nint command, void* attributes, nint length);
 }

@@ -15,7 +15,9 @@ internal sealed class SharedGroups : ISharedGroups, IDisposable
     private const int KeyLength = 36;
 
     private const int AddressOffset = 20;
-    private const uint Capacity = 1 << 19;
+
+    /// <summary>The members of all groups together. They take 14 MiB of kernel memory.</summary>
+    private const uint Capacity = 1 << 17;
 
     private readonly SafeFileHandle _map;
     private readonly uint _id;

@@ -62,6 +62,13 @@ public sealed partial class FilterTableTests
         Task AssertOnlyIpv6() => AssertAllowed(f => f is { Protocol: "tcp", Port: 80 } && !IsIpv4(f.Source));
     }
 
+    [KernelFact(Needs.SharedGroups)]
+    public void Thousands_of_shared_members_are_added_in_one_update() =>
+        Update(
+            _tables.OpenSharedGroups(_host, creates: true)!,
+            [.. Enumerable.Range(0, 5000).Select(n => $"10.2.{n / 256}.{n % 256}")]
+        );
+
     private static void Update(ISharedGroups groups, params string[] members) =>
         Assert.Null(groups.Update(GetShared(members), keepsPeers: false, keepsOthers: false));
 
