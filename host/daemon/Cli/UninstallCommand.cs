@@ -4,10 +4,12 @@ using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.HostGuard;
 using IpvlanActors.Domain.Nat;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
+using IpvlanActors.Netlink.Policy;
 using IpvlanActors.Netlink.Upgrade;
 
 namespace IpvlanActors.Daemon.Cli;
@@ -86,9 +88,16 @@ public static class UninstallCommand
                     ),
             };
             var ops = KernelDelta.Between(Nothing, observed).Ops.AddRange(OldNatObjects.DeleteLinks(observed.Links));
-            if (kernel.ListTables().Contains(SetHostGuard.Table))
+            var tables = kernel.ListTables();
+            if (tables.Contains(SetHostGuard.Table))
                 ops = ops.Add(new SetHostGuard([]));
-            var remaining = dryRun ? ops.Length : Apply(kernel, ops, error);
+            var filters = tables.Intersect([HostFilter.Table, Quarantine.Table]).ToList();
+            string[] steps = [.. ops.Select(KernelText.Format), .. filters.Select(t => $"nft delete table inet {t}")];
+            var remaining = dryRun ? steps.Length : Report(kernel.Apply(ops), error);
+
+            // A link that could not be deleted keeps its filters.
+            if (!dryRun && filters.Count > 0)
+                remaining += remaining > 0 ? filters.Count : Math.Min(1, Report(DeleteFilters(observed), error));
             if (!dryRun)
                 OldNatObjects.DeleteFilters(observed.Links);
             if (json)
@@ -96,14 +105,14 @@ public static class UninstallCommand
                 output.WriteLine(
                     new JsonObject
                     {
-                        ["ours"] = new JsonArray([.. ops.Select(o => JsonValue.Create(KernelText.Format(o)))]),
+                        ["ours"] = new JsonArray([.. steps.Select(step => JsonValue.Create(step))]),
                         ["left"] = remaining,
                     }.ToJsonString()
                 );
             }
             else
             {
-                PrintResult(ops, remaining, dryRun, output);
+                PrintResult(steps, remaining, dryRun, output);
                 if (GetDockerAdvice(view) is { } advice)
                     output.WriteLine(advice);
             }
@@ -125,14 +134,14 @@ public static class UninstallCommand
         }
     }
 
-    private static void PrintResult(ImmutableArray<KernelOp> ops, int remaining, bool dryRun, TextWriter output)
+    private static void PrintResult(string[] steps, int remaining, bool dryRun, TextWriter output)
     {
-        foreach (var op in ops)
-            output.WriteLine(KernelText.Format(op));
-        if (ops.IsEmpty)
+        foreach (var step in steps)
+            output.WriteLine(step);
+        if (steps.Length == 0)
             output.WriteLine("Nothing to remove: the kernel has no ipvland objects.");
         else if (!dryRun)
-            output.WriteLine($"{ops.Length - remaining} of {ops.Length} removed.");
+            output.WriteLine($"{steps.Length - remaining} of {steps.Length} removed.");
     }
 
     /// <summary>Returns how to remove the Docker networks that use ipvland, or null if there are none.</summary>
@@ -197,11 +206,32 @@ public static class UninstallCommand
         ];
     }
 
+    /// <summary>Deletes the policy tables of the host, and of the containers that had a link.</summary>
+    private static List<KernelFault?> DeleteFilters(ObservedKernel observed)
+    {
+        using var tables = new FilterTables();
+        var faults = new List<KernelFault?>();
+        foreach (var sandbox in observed.Sandboxes)
+        {
+            foreach (var slave in sandbox.Slaves)
+            {
+                if (!Ownership.IsSlaveAlias(slave.Link.Alias, out var network, out var endpoint))
+                    continue;
+                var container = new ContainerFilter(network, endpoint, sandbox.Sandbox, Filter: null);
+                faults.Add(tables.Apply(container, FilterMode.Verify).Fault);
+            }
+        }
+
+        faults.Add(tables.Apply(HostFilter.Empty, FilterMode.Verify).Fault);
+        faults.Add(tables.Apply([], keepsOthers: false));
+        return faults;
+    }
+
     /// <returns>The number of failed operations, ignoring objects that no longer exist.</returns>
-    private static int Apply(LinuxKernel kernel, ImmutableArray<KernelOp> ops, TextWriter error)
+    private static int Report(IEnumerable<KernelFault?> faults, TextWriter error)
     {
         var remaining = 0;
-        foreach (var fault in kernel.Apply(ops).Where(f => f is not null && f.Class != FaultClass.NotFound))
+        foreach (var fault in faults.Where(f => f is not null && f.Class != FaultClass.NotFound))
         {
             remaining++;
             error.WriteLine($"ipvland uninstall: {fault!.Text}");

@@ -1,3 +1,4 @@
+using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
@@ -33,6 +34,21 @@ public class UninstallTests(SingleHostFixture fixture) : SingleHostTestBase(fixt
         await Host.WaitForBaseline();
         Assert.Equal(["lo"], (await container.Snapshot()).Links.Select(l => l.Name));
         Assert.Contains("Nothing to remove", (await Uninstall("")).EnsureSuccess().Out, StringComparison.Ordinal);
+    }
+
+    [NatFact]
+    public async Task Uninstall_deletes_the_policy_tables_of_the_host_and_its_containers()
+    {
+        await Host.CreateNetwork("--subnet=192.168.30.0/24 -o parent=eth0 -o policy=closed closed");
+        Netns[] namespaces = [Host.Namespace, (await Host.RunContainer("closed")).Namespace];
+        await Host.Daemon.Stop();
+        Assert.All(await ListTables(), tables => Assert.Contains("ipvland_policy", tables, StringComparison.Ordinal));
+
+        (await Uninstall("")).EnsureSuccess();
+        Assert.Equal(["", ""], await ListTables());
+
+        Task<string[]> ListTables() =>
+            Task.WhenAll(namespaces.Select(async n => (await n.Run("nft", "list", "tables")).EnsureSuccess().Out));
     }
 
     private Task<ShellResult> Uninstall(string arguments) =>
