@@ -24,8 +24,8 @@ def group_pages(index: str) -> dict[str, list[str]]:
     groups: dict[str, list[str]] = {"": []}
     section = ""
     for line in index.splitlines():
-        if line.startswith("## "):
-            section = line.removeprefix("## ")
+        if line.startswith("##"):
+            section = line.lstrip("# ")
         title = section if re.match(r"\||- |\d+\. ", line) else ""
         for page in re.findall(r"\]\(([\w-]+)\.md[#)]", line):
             if not any(page in pages for pages in groups.values()):

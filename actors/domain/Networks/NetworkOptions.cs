@@ -31,10 +31,9 @@ public static class NetworkOptions
     public static NetworkOption Parent { get; } =
         new(
             "parent",
-            "Host interface that containers share, or with NAT the one that leads to the other hosts: a name such as "
-                + "eth0, a VLAN such as eth0.20 (created if missing), auto for the interface of the default route, or "
-                + "a subnet in which the interface has an address. Append a VLAN ID to either, as in auto.30 or "
-                + "192.0.2.0/24.30"
+            "Host interface that connects containers to your network, or with NAT to the other hosts. Give a name such "
+                + "as eth0, auto for the interface of the default route, or a subnet in which the interface has an "
+                + "address. A suffix selects a VLAN, which is created if missing: eth0.20, auto.20 or 192.0.2.0/24.20"
         )
         {
             Effect = ChangeEffect.RequiresNoEndpoints,
@@ -70,8 +69,9 @@ public static class NetworkOptions
     public static NetworkOption Mode { get; } =
         new(
             "ipvlan_mode",
-            "Operating mode: l2 switches packets, l3 routes them within and between hosts, and l3s is l3 with the "
-                + "host's netfilter rules applied. With NAT, l3 and l3s are accepted and have no effect"
+            "How containers are connected without NAT: l2 puts them on the parent's LAN, l3 routes a separate subnet "
+                + "between the hosts, and l3s is l3 with the host's netfilter rules applied. With NAT, l3 and l3s are "
+                + "accepted and have no effect"
         )
         {
             Effect = ChangeEffect.RequiresNoEndpoints,
@@ -160,7 +160,7 @@ public static class NetworkOptions
         };
 
     public static NetworkOption HostAccess { get; } =
-        new("host_access", "Whether to allow traffic between the host and its containers")
+        new("host_access", "Whether a host and its own containers can reach each other without NAT")
         {
             Effect = ChangeEffect.Immediate,
             Values = ["true", "false"],
@@ -291,7 +291,13 @@ public static class NetworkOptions
             DefaultText = $"{BlockLength6}, longer in small subnets",
         };
 
-    /// <summary>The options in the order of the help, which starts with the common ones.</summary>
+    /// <summary>The options that most networks need. The help and the manual list them first.</summary>
+    public static ImmutableArray<NetworkOption> Common { get; } =
+    [Nat, Parent, Mode, MacvlanOptions.Link, Addresses, HostAccess];
+
+    /// <summary>The options that are not <see cref="Common"/>, in the order of <see cref="All"/>.</summary>
+    public static IEnumerable<NetworkOption> Advanced => All.Except(Common);
+
     public static ImmutableArray<NetworkOption> All { get; } =
     [
         Parent,

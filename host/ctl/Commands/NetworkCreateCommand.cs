@@ -43,7 +43,7 @@ internal sealed class NetworkCreateCommand
     );
     private readonly Option<bool> _internal = Flags.Switch(
         "--internal",
-        "Isolate the network (no parent interface or external access)"
+        "Allow no external access. Without NAT, containers reach only those on the same host"
     );
     private readonly Option<bool> _ipv4 = Flags.Switch(
         "--ipv4",
@@ -83,7 +83,11 @@ internal sealed class NetworkCreateCommand
         {
             Fields = c => c.NetworkCreatedReply,
             ProgressText = "waiting for the cluster's registry to create the network",
-            Keys = ("Driver options (-o key=value)", [.. NetworkOptions.All.Select(o => (o.Usage, o.Description))]),
+            Keys =
+            [
+                ("Driver options (-o key=value)", [.. NetworkOptions.Common.Select(o => (o.Usage, o.Description))]),
+                ("Advanced driver options", [.. NetworkOptions.Advanced.Select(o => (o.Usage, o.Description))]),
+            ],
         };
         verb.Validators.Add(result =>
         {

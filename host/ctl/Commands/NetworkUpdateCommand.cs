@@ -85,7 +85,11 @@ internal sealed class NetworkUpdateCommand
         {
             Fields = c => c.NetworkUpdateResult,
             ProgressText = "waiting for the hosts to update the network",
-            Keys = ("Driver options (-o key=value)", [.. NetworkOptions.All.Select(o => (o.Usage, o.EffectText))]),
+            Keys =
+            [
+                ("Driver options (-o key=value)", [.. NetworkOptions.Common.Select(o => (o.Usage, o.EffectText))]),
+                ("Advanced driver options", [.. NetworkOptions.Advanced.Select(o => (o.Usage, o.EffectText))]),
+            ],
         };
         verb.Validators.Add(result =>
         {

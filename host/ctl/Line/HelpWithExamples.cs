@@ -21,12 +21,16 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
         var code = WriteStandardHelp(parseResult);
         if (parseResult.CommandResult.Command is Verb verb)
         {
-            var width = verb.Keys.Rows.Select(r => r.Key.Length).DefaultIfEmpty().Max();
-            Write(
-                parseResult.InvocationConfiguration.Output,
-                verb.Keys.Heading,
-                [.. verb.Keys.Rows.Select(r => $"{r.Key.PadRight(width)}  {r.Text}")]
-            );
+            foreach (var (heading, rows) in verb.Keys)
+            {
+                var width = rows.Max(r => r.Key.Length);
+                Write(
+                    parseResult.InvocationConfiguration.Output,
+                    heading,
+                    [.. rows.Select(r => $"{r.Key.PadRight(width)}  {r.Text}")]
+                );
+            }
+
             if (verb.Fields is { } fields)
             {
                 Write(

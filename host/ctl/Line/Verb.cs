@@ -8,8 +8,8 @@ internal sealed class Verb(string name, string description, params IReadOnlyList
 {
     public IReadOnlyList<string> Examples { get; } = examples;
 
-    /// <summary>The keys accepted by one of the command's options, listed under a heading in the help.</summary>
-    public (string Heading, IReadOnlyList<(string Key, string Text)> Rows) Keys { get; init; } = ("", []);
+    /// <summary>The keys accepted by one of the command's options, listed under headings in the help.</summary>
+    public IReadOnlyList<(string Heading, IReadOnlyList<(string Key, string Text)> Rows)> Keys { get; init; } = [];
 
     /// <summary>The heading that precedes this command in its parent's help, or null to continue a group.</summary>
     public string? Heading { get; private set; }

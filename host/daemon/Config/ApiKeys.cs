@@ -133,8 +133,8 @@ internal static class ApiKeys
             SettingTypes.Optional(SettingTypes.SocketPath),
             defaultText: "/run/docker.sock",
             """
-            Docker Engine API socket, polled to detect orphaned endpoints. If empty, polling is disabled and
-            endpoints left by a dockerd crash must be removed manually.
+            Docker Engine API socket. ipvland uses it to read the names, labels and health of containers, to remove
+            orphaned endpoints, and to start containers that failed during an outage. If empty, none of that happens.
             """
         );
 

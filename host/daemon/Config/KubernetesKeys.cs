@@ -72,8 +72,8 @@ internal static class KubernetesKeys
             new SettingType<ImmutableArray<string>>("list of subnets", ParseSubnets),
             defaultText: null,
             """
-            Subnets with which the network `pods` is created. If empty, those of kubeadm or kube-proxy are used, and
-            otherwise 10.244.0.0/16.
+            Subnets with which the network `pods` is created. If empty, the Kubernetes cluster's pod subnets are used
+            if they can be detected, and otherwise 10.244.0.0/16.
             """
         );
 
@@ -82,7 +82,7 @@ internal static class KubernetesKeys
             "kubernetes.pod-options",
             new SettingType<ImmutableSortedDictionary<string, string>>("list of NAME=VALUE entries", ParseOptions),
             defaultText: null,
-            """Network options with which the network `pods` is created, such as "nat=on"."""
+            """Network options with which the network `pods` is created, such as "mtu=1400"."""
         );
 
     public static Setting<bool> NetworkPolicy { get; } =

@@ -54,14 +54,11 @@ public class CommandReferenceTests
             Escape(verb.Description),
             $"Usage: `{string.Join(' ', arguments.Prepend(path))} [options]`"
                 + string.Concat(verb.Aliases.Select(alias => $" (alias: `{alias}`)")),
-            FormatTable(
-                "Argument or option",
-                [
-                    .. verb.Arguments.Select(a => (FormatArgument(a), a.Description ?? "")),
-                    .. verb.Options.Where(o => !o.Hidden).Select(DescribeOption),
-                ]
-            ),
-            FormatTable(verb.Keys.Heading, verb.Keys.Rows),
+            FormatTable([
+                .. verb.Arguments.Select(a => (FormatArgument(a), a.Description ?? "")),
+                .. verb.Options.Where(o => !o.Hidden).Select(DescribeOption),
+            ]),
+            verb.Keys.Count > 0 ? "`-o` takes the [network options](networks.md#network-options)." : "",
             $"```sh\n{string.Join('\n', verb.Examples)}\n```",
         ];
         return children.SelectMany(DescribeCtl).Prepend(new(path, string.Join("\n\n", parts.Where(p => p.Length > 0))));
@@ -82,10 +79,10 @@ public class CommandReferenceTests
                 + (option.Recursive ? " (all subcommands)" : "")
         );
 
-    private static string FormatTable(string heading, IReadOnlyList<(string Key, string Text)> rows) =>
+    private static string FormatTable(IReadOnlyList<(string Key, string Text)> rows) =>
         rows.Count == 0
             ? ""
-            : $"| {heading} | Description |\n|---|---|"
+            : "| Argument or option | Description |\n|---|---|"
                 + string.Concat(
                     rows.Select(r =>
                         $"\n| `{r.Key.Replace("|", @"\|", StringComparison.Ordinal)}` | {Escape(r.Text)} |"

@@ -71,12 +71,13 @@ public class NetworkOptionTests
         );
 
     [Fact]
-    public void Documented_option_table_is_up_to_date() =>
-        Repository.AssertGeneratedTable(
-            "host/manual/networks.md",
-            "| Option | Description | Default | A change |",
-            NetworkOptions.All.Select(Row)
-        );
+    public void Documented_option_tables_are_up_to_date()
+    {
+        const string Page = "host/manual/networks.md";
+        const string Columns = "| Description | Default | A later change |";
+        Repository.AssertGeneratedTable(Page, $"| Option {Columns}", NetworkOptions.Common.Select(Row));
+        Repository.AssertGeneratedTable(Page, $"| Advanced option {Columns}", NetworkOptions.Advanced.Select(Row));
+    }
 
     private static string Row(NetworkOption option) =>
         $"| `{option.Usage.Replace("|", "`, `", StringComparison.Ordinal)}` | {option.Help} | {option.DefaultText} | "
