@@ -45,7 +45,7 @@ test_archive_installs_and_is_removed() {
   prints '' find /usr/local/{libexec,lib,share/doc}/ipvland ! -perm -o+r
   contains supportedVersions env CNI_COMMAND=VERSION /opt/cni/bin/ipvland <<< '{}'
   contains api_version /usr/local/lib/netavark/ipvland info
-  grep -q '^## 0.9.0' /usr/local/share/doc/ipvland/manual/releases.md
+  grep -q '^# Release notes' /usr/local/share/doc/ipvland/manual/releases.md
   grep -q 'alert:' /usr/local/share/doc/ipvland/monitoring/alerts.yml
   expect_working_daemon /etc/systemd/system/ipvland.service
 
