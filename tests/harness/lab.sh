@@ -11,7 +11,7 @@ LAB_MODULES+=" xt_bpf"
 # The rules of ufw and firewalld need these.
 LAB_MODULES+=" nft_limit nft_log nf_log_syslog xt_limit xt_LOG xt_hl ip6t_rt ipt_REJECT ip6t_REJECT udp_diag"
 # br_netfilter changes every bridge of its kernel, so only the tests of host profiles load it.
-PROFILE_MODULES="br_netfilter bonding"
+PROFILE_MODULES="br_netfilter bonding act_ct"
 # Managed programs find .NET through this variable, if it is not in a standard place.
 DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet || echo .)")")}
 export DOTNET_ROOT

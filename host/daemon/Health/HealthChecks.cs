@@ -34,7 +34,6 @@ internal static class HealthChecks
         new("cloud", Both, c => MachineChecks.CheckCloud(c.Files, c.View), Machine),
         new("rp_filter", Both, c => MachineChecks.CheckReversePathFilter(c.Files, c.View), Machine),
         new(Firewall, Both, c => SavedFirewallChecks.Check(c.Files), Machine),
-        new(Firewall, Both, c => BridgeFilterChecks.Check(c.Files, c.View), Machine),
         .. OfFeatures(c => c is { Group: Machine, After: null }),
         new("podman", Both, CheckPodman, Machine),
         new("docker", Both, c => DockerChecks.CheckPublishedPorts(c.View), Machine),

@@ -154,6 +154,14 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
         if (_steps.Count == 0)
             return null;
         var failures = socket.Batch([.. _steps.Select(s => s.Request)]);
+
+        // Network policy can add the same qdisc concurrently.
+        for (var n = 0; n < failures.Length; n++)
+        {
+            if (failures[n]?.Errno == Errno.EEXIST && _steps[n].Words == KernelText.AddIngress(slave))
+                failures[n] = null;
+        }
+
         var first = Array.FindIndex(failures, f => f is not null);
         if (first < 0)
             return null;

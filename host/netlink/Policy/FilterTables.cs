@@ -69,6 +69,11 @@ public sealed class FilterTables : IFilterTables
                 var result = tables.Write(socket, container, link, mode, () =>
                     (isNew, _) = (true, link is { Up: true } ? Track() : null)
                 );
+                if (
+                    link is not null
+                    && BridgeTracking.Set(_connection, routing, link, container.Filter is not null) is { } fault
+                )
+                    result = result with { Fault = fault };
                 var checksFlush = isNew || (mode, result.HasLink) == (FilterMode.Verify, true);
                 var wasFlushed = checksFlush && OpenConnections.WasFlushed(socket, container.Endpoint) && !isNew;
                 var needsTracking =

@@ -70,6 +70,7 @@ internal static class TrafficControl
     public const ushort TCA_POLICE_RESULT = 5;
     public const ushort TCA_POLICE_RATE64 = 8;
 
+    public const ushort TCA_CT_PARMS = 1;
     public const ushort TCA_GACT_PARMS = 2;
     public const ushort TCA_MIRRED_PARMS = 2;
     public const int TCA_EGRESS_REDIR = 1;

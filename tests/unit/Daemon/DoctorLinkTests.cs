@@ -31,22 +31,6 @@ public sealed class DoctorLinkTests : DoctorTestBase
     }
 
     [Fact]
-    public void Closed_ipvlan_L2_network_on_a_filtering_bridge_is_reported()
-    {
-        WriteFile("/proc/sys/net/bridge/bridge-nf-call-iptables", "1");
-        WriteFile("/proc/sys/net/bridge/bridge-nf-call-ip6tables", "0");
-        Assert.Empty(Check("policy=closed"));
-
-        WriteFile("/sys/class/net/eth0/bridge/nf_call_iptables", "0");
-        AssertFinding(Check("policy=closed"), "warning", "eth0 is a bridge", "bridge-nf-call-iptables=0");
-        Assert.Empty(Check("policy=open"));
-        Assert.Empty(Check("policy=closed link=macvlan"));
-
-        IEnumerable<HealthCondition> Check(string options) =>
-            BridgeFilterChecks.Check(Machine, new RouteScene($"parent=eth0 {options}").View);
-    }
-
-    [Fact]
     public void Path_MTU_below_the_link_MTU_is_an_error()
     {
         PathProbeTarget[] targets = [.. PathChecks.GetTargets(Cluster())];
