@@ -91,7 +91,8 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
 
     public KernelFault? Delete(DeleteConnections op)
     {
-        Conntrack.Delete(connection, c => op.Addresses.Any(c.EndsAt));
+        if (!op.Addresses.All(a => ConntrackFilter.TryDelete(connection, a)))
+            Conntrack.Delete(connection, c => op.Addresses.Any(c.EndsAt));
         return null;
     }
 

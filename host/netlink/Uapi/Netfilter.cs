@@ -26,6 +26,9 @@ internal static class Netfilter
     public const ushort CTA_MARK = 8;
     public const ushort CTA_ZONE = 18;
     public const ushort CTA_MARK_MASK = 21;
+    public const ushort CTA_FILTER = 25;
+    public const ushort CTA_FILTER_ORIG_FLAGS = 1;
+    public const ushort CTA_FILTER_REPLY_FLAGS = 2;
     public const ushort CTA_TUPLE_IP = 1;
     public const ushort CTA_TUPLE_PROTO = 2;
     public const ushort CTA_IP_V4_SRC = 1;

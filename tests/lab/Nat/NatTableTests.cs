@@ -3,6 +3,8 @@ using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Nat;
+using IpvlanActors.Netlink;
+using IpvlanActors.Netlink.Nftables;
 using IpvlanActors.Tests.Lab.Kernel;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
@@ -157,6 +159,44 @@ public sealed class NatTableTests : IDisposable
             Assert.Equal(address, await AddressEcho.Query(client, port));
             _host.ApplyChecked(new DeleteConnections([Ip.Parse(address)]));
             Assert.Equal("ConnectionRefused", await AddressEcho.Query(client, port));
+        }
+    }
+
+    [NatFact(needsIpvlan: false)]
+    public void Deleting_the_connections_of_an_address_keeps_those_of_other_addresses()
+    {
+        _host.Ip("link set lo up");
+        _host.ApplyChecked(new SetNat(Rules));
+        foreach (var subnet in new[] { "198.18.0.", "fd07::" })
+        {
+            for (var n = 1; n <= 3; n++)
+                _host.Ip($"addr add {subnet}{n} dev lo nodad");
+            foreach (var (client, server) in new[] { (1, 2), (2, 1), (2, 3) })
+            {
+                using var socket = AddressEcho.Open(_host.Path, ProtocolType.Udp);
+                socket.Bind(new IPEndPoint(IPAddress.Parse($"{subnet}{client}"), 0));
+                socket.SendTo([0], new IPEndPoint(IPAddress.Parse($"{subnet}{server}"), 9));
+            }
+        }
+
+        using var connection = KernelHost.RunInNamespace(_host.Path, () => new NetlinkConnection());
+        Assert.Equal(6, ListConnections().Count);
+        _host.ApplyChecked(new DeleteConnections([Ip.Parse("198.18.0.1")]));
+        _host.ApplyChecked(new DeleteConnections([Ip.Parse("fd07::1")]));
+        Assert.Equal(["198.18.0.2 198.18.0.3", "fd07::2 fd07::3"], ListConnections());
+
+        List<string> ListConnections()
+        {
+            var all = new List<TrackedConnection>();
+            Conntrack.Delete(connection, entry =>
+            {
+                all.Add(entry);
+                return false;
+            });
+            return
+            [
+                .. all.Where(c => c.Port == 9).Select(c => $"{c.Source} {c.Destination}").Order(StringComparer.Ordinal),
+            ];
         }
     }
 
