@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>A union of address ranges in one family. They are sorted, and neither overlap nor touch.</summary>
@@ -12,17 +14,22 @@ public sealed record AddressSet
     /// <summary>Combines the ranges of one family, and ignores the others.</summary>
     public static AddressSet Create(IpFamily family, IEnumerable<AddressRange> ranges)
     {
-        var (sorted, merged) = (ranges.Where(r => r.First.Family == family).ToList(), new List<AddressRange>());
-        sorted.Sort(static (a, b) => a.First.CompareTo(b.First));
-        foreach (var range in sorted)
+        // Merges in place, because copies of thousands of ranges are large objects, which start full collections.
+        var (all, count) = (ranges.Where(r => r.First.Family == family).ToArray(), 0);
+        Array.Sort(all, static (a, b) => a.First.CompareTo(b.First));
+        foreach (var range in all)
         {
-            if (merged is not [.., var last] || (range.First > last.Last && range.First.Previous() != last.Last))
-                merged.Add(range);
+            if (
+                all.AsSpan(0, count) is not [.., var last]
+                || (range.First > last.Last && range.First.Previous() != last.Last)
+            )
+                all[count++] = range;
             else if (range.Last > last.Last)
-                merged[^1] = AddressRange.Create(last.First, range.Last)!.Value;
+                all[count - 1] = AddressRange.Create(last.First, range.Last)!.Value;
         }
 
-        return merged.Count == 0 ? Empty : new([.. merged]);
+        Array.Resize(ref all, count);
+        return count == 0 ? Empty : new(ImmutableCollectionsMarshal.AsImmutableArray(all));
     }
 
     public bool Contains(Ip address) => Ranges.Any(r => r.Contains(address));

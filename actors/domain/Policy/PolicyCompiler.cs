@@ -253,7 +253,7 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
         IEnumerable<Grant> grants =
         [
             .. _grants.GetValueOrDefault(origin)
-                ?? (_grants[origin] = [.. GetGrants(opening, isInbound, family, origin)]),
+                ?? (_grants[origin] = [.. GetGrants([.. opening], isInbound, family, origin)]),
             .. (policies ?? []).SelectMany(policy => Pods.GetGrants(endpoint, policy, isInbound, family)),
             new(new(AddressSet.Create(family, GetImplicitPeers(endpoint, isInbound, place))), PortSet.All),
         ];
@@ -268,10 +268,10 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
     private RuleLookup GetRules(bool isInbound) => isInbound ? input.Rules.ByTo : input.Rules.ByFrom;
 
     /// <summary>Combines the ports of each selector, and then the selectors that have the same ports.</summary>
-    private IEnumerable<Grant> GetGrants(IEnumerable<AllowRule> rules, bool isInbound, IpFamily family, string origin)
+    private IEnumerable<Grant> GetGrants(List<AllowRule> rules, bool isInbound, IpFamily family, string origin)
     {
         var (all, lone) = (
-            new Dictionary<Selector, (PortRange First, List<PortRange>? More)>(),
+            new Dictionary<Selector, (PortRange First, List<PortRange>? More)>(rules.Count),
             new Dictionary<PortRange, PortSet>()
         );
         foreach (var rule in rules)

@@ -122,21 +122,25 @@ internal sealed class FilterSets(SharedGroups? shared)
     /// <summary>A lone address or range needs no set.</summary>
     private static Parts<AddressRange> Split(AddressSet addresses, IpFamily family, Grant? grant)
     {
-        var byIsSingle = addresses.Ranges.ToLookup(range => range.IsSingle);
-        var (singles, ranges) = (byIsSingle[true].ToList(), byIsSingle[false].ToList());
+        var (all, singles) = (addresses.Ranges, addresses.Ranges.Count(a => a.IsSingle));
+        var ranges = all.Length - singles;
         return new(
-            [.. byIsSingle.Where(values => values.Count() == 1).SelectMany(values => values)],
-            singles.Count > 1
-                ? Create("addresses", family, RecordFields.Source, singles.Select(a => ToBytes(a.First)), () =>
-                    grant is null ? null : GetPurpose(grant, grant.Ports.Ranges)
+            [.. all.Where(a => (a.IsSingle ? singles : ranges) == 1)],
+            singles > 1
+                ? Create(
+                    "addresses",
+                    family,
+                    RecordFields.Source,
+                    all.Where(a => a.IsSingle).Select(a => ToBytes(a.First)),
+                    () => grant is null ? null : GetPurpose(grant, grant.Ports.Ranges)
                 )
                 : null,
-            ranges.Count > 1
+            ranges > 1
                 ? CreateRanges(
                     "addresses",
                     family,
                     RecordFields.Source,
-                    ranges.Select(a => (ToBytes(a.First), ToBytes(a.Last)))
+                    all.Where(a => !a.IsSingle).Select(a => (ToBytes(a.First), ToBytes(a.Last)))
                 )
                 : null
         );
@@ -211,11 +215,13 @@ internal sealed class FilterSets(SharedGroups? shared)
     )
     {
         var all = keys.ToList();
+        var elements = new HashSet<NftElement>(all.Count);
+        elements.UnionWith(all.Select(key => new NftElement(Octets.Wrap(key))));
         return new(
             all.Count > MaxReplacedElements && getPurpose() is { } purpose
                 ? GetName($"{prefix}_for", [Encoding.UTF8.GetBytes(purpose)])
                 : GetName(prefix, all.Select(key => new ReadOnlyMemory<byte>(key))),
-            new(NftSetKind.Keys, family, [.. all.Select(key => new NftElement(Octets.Wrap(key)))]) { Fields = fields }
+            new(NftSetKind.Keys, family, elements) { Fields = fields }
         );
     }
 
