@@ -178,7 +178,17 @@ internal sealed class Session : IDisposable
     }
 
     /// <summary>Waits before reconnecting to an unreachable node.</summary>
-    public Task WaitBeforeReconnect() => Task.Delay(Environment.ReconnectDelay, _cancel);
+    public Task WaitBeforeReconnect() => Wait(Environment.ReconnectDelay);
+
+    public Task Wait(TimeSpan time) => Task.Delay(time, _cancel);
+
+    public static string DescribeError(NodeCallResult response) =>
+        response switch
+        {
+            NodeCallError(var reasons) => string.Join(' ', reasons.Select(r => r.Text)),
+            NodeCallUnreachable(var text) => text,
+            _ => InvalidResponse.Text,
+        };
 
     public int ReportError(NodeCallResult response) =>
         response switch

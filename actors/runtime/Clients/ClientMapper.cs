@@ -119,6 +119,10 @@ internal static partial class ClientMapper
     [MapProperty("Last", "LastMs")]
     public static partial Wire.Denial ToProto(DenialDetail denial);
 
+    public static partial Wire.Flow ToProto(FlowDetail flow);
+
+    public static partial Wire.EndpointTraffic ToProto(EndpointTraffic traffic);
+
     [MapProperty("Source", "From")]
     [MapProperty("Target", "To")]
     public static partial Wire.TraceResult ToProto(TraceReport report);

@@ -15,6 +15,7 @@ using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Dhcp;
 using IpvlanActors.Runtime.Encryption;
+using IpvlanActors.Runtime.Flows;
 using IpvlanActors.Runtime.HostGuard;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.Kernel;
@@ -57,6 +58,8 @@ public class SimulatedHost(string name, string address, int port, params int[] s
     public FakeKernel Kernel { get; } = new();
 
     public FakeFilterTables Filters => field ??= new(Kernel);
+
+    public FakeFlowReader Flows { get; } = new();
 
     /// <summary>The boot ID for the next start. Change it to simulate a reboot.</summary>
     public string BootId { get; set; } = FakeKernel.BootId;
@@ -122,6 +125,7 @@ public class SimulatedHost(string name, string address, int port, params int[] s
         if (Incarnation == 0)
             Kernel.AddLink("eth0", address + "/24");
         Context = CreateContext(HostJournal.LoadView(Journal));
+        new FlowCollector(Context, () => Flows).Register();
         HostSystem = ActorSystem.Create(
             "host",
             QuietConfig

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json;
 using IpvlanActors.Ctl.Node;
 
 namespace IpvlanActors.Ctl.Commands;
@@ -9,11 +10,12 @@ internal static class TopCommand
     private const string Path = "v1/events";
     private const int DefaultWidth = 120;
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan TrafficInterval = TimeSpan.FromSeconds(2);
 
     public static Verb Build(GlobalOptions globals) =>
         new Verb(
             "top",
-            "Show a live view of hosts, networks, endpoints and routes. Prints once if stdout is not a terminal",
+            "Show a live view of traffic, hosts, networks and routes. Prints once if stdout is not a terminal",
             "ipvlanctl top"
         ).WithAction(globals, s => s.Json ? WriteJson(s)
             : s.Environment.Terminal() is null ? RunOnce(s)
@@ -34,9 +36,10 @@ internal static class TopCommand
     {
         var model = new TopViewModel(GetMonotonicSeconds);
         var response = await session.Follow($"{Path}?only=state&follow=false", null, model.Apply);
-        return response is NodeCallSuccess
-            ? session.Print(TopRenderer.Render(model, DefaultWidth, int.MaxValue / 2, colours: false))
-            : session.ReportError(response);
+        if (response is not NodeCallSuccess)
+            return session.ReportError(response);
+        model.SetTraffic(await ReadTraffic(session));
+        return session.Print(TopRenderer.Render(model, DefaultWidth, int.MaxValue / 2, colours: false));
     }
 
     private static async Task<int> RunLive(Session session)
@@ -52,8 +55,15 @@ internal static class TopCommand
         }
 
         using var screen = new Screen(session.Environment);
+        var trafficTask = ReadTraffic(session);
         while (!screen.Interrupted.IsCancellationRequested)
         {
+            if (trafficTask.IsCompleted)
+            {
+                model.SetTraffic(await trafficTask);
+                trafficTask = ReadTraffic(session, TrafficInterval);
+            }
+
             var (width, height) = screen.Size;
             lock (gate)
                 screen.Show(TopRenderer.Render(model, width, height, session.HasColours));
@@ -63,6 +73,23 @@ internal static class TopCommand
         }
 
         return ExitCode.Success;
+    }
+
+    /// <summary>Returns a failure as a gap, because the rest of the screen is still useful.</summary>
+    private static async Task<TrafficReport> ReadTraffic(Session session, TimeSpan delay = default)
+    {
+        await session.Wait(delay);
+        var response = await session.Send(HttpMethod.Get, "v1/traffic");
+        try
+        {
+            return response is NodeCallSuccess(var body) ? Session.Read(body, c => c.TrafficReport) : Describe();
+        }
+        catch (JsonException)
+        {
+            return Describe();
+        }
+
+        TrafficReport Describe() => new([], [$"failed to read the traffic: {Session.DescribeError(response)}"]);
     }
 
     private static async Task<NodeCallResult?> Reconnect(Session session, TopViewModel model, Lock gate)

@@ -9,7 +9,10 @@ namespace IpvlanActors.Ctl.Commands;
 internal static class TopRenderer
 {
     private const int HeaderLines = 3;
-    private const int TableOverheadLines = 2;
+    private const int Tables = 4;
+
+    /// <summary>The heading, the count of omitted rows, and an empty line.</summary>
+    private const int TableOverheadLines = 3;
 
     /// <summary>Renders the overview, optionally in colour.</summary>
     /// <param name="height">The available lines. Rows that do not fit are replaced by a count.</param>
@@ -33,16 +36,20 @@ internal static class TopRenderer
     private static IEnumerable<IRenderable> BuildSections(TopViewModel model, int height)
     {
         var problems = model.Node?.Problems ?? [];
-        var remainingLines =
-            height - HeaderLines - Math.Min(problems.Count, 3) - model.RecentEvents.Count - (3 * TableOverheadLines);
+        var notices = Math.Min(problems.Count, 3) + Math.Min(model.TrafficGaps.Count, 1) + model.RecentEvents.Count;
+        var remainingLines = height - HeaderLines - notices - (Tables * TableOverheadLines);
         var (hosts, networks, routes) = (model.Hosts.ToList(), model.Networks.ToList(), model.Routes.ToList());
-        var rowsPerTable = Math.Max(2, remainingLines / 3);
+        var rowsPerTable = Math.Max(1, remainingLines / Tables);
 
         yield return new Markup(FormatHeader(model));
         yield return new Markup(FormatRates(model));
         foreach (var problem in problems.Take(3))
             yield return new Markup($"[red]{Escape(problem)}[/]") { Overflow = Overflow.Ellipsis };
         yield return Text.Empty;
+        yield return BuildTrafficTable(model.Traffic, rowsPerTable);
+        if (model.TrafficGaps is [var gap, ..])
+            yield return new Markup($"[yellow]{Escape(gap)}[/]") { Overflow = Overflow.Ellipsis };
+        yield return Text.NewLine;
         yield return BuildHostTable(hosts, rowsPerTable);
         yield return Text.NewLine;
         yield return BuildNetworkTable(networks, model.Blocks.CountBy(b => b.NetworkId).ToDictionary(), rowsPerTable);
@@ -80,6 +87,31 @@ internal static class TopRenderer
             CultureInfo.InvariantCulture,
             $"{model.GetRate():0.0} events/s  {model.GetRate("EndpointJoined"):0.0} joins/s  "
                 + $"{model.GetRate("EndpointLeft"):0.0} leaves/s"
+        );
+
+    private static Table BuildTrafficTable(List<(EndpointTraffic Totals, double? Rate)> traffic, int maxRows) =>
+        BuildTable(
+            maxRows,
+            traffic,
+            t =>
+                [
+                    Escape(t.Totals.Name),
+                    Escape(t.Totals.Host),
+                    Escape(t.Totals.Network),
+                    t.Rate is { } rate ? $"{ByteSize.Format(rate)}/s" : "-",
+                    ByteSize.Format(t.Totals.ReceivedBytes),
+                    ByteSize.Format(t.Totals.SentBytes),
+                    $"{t.Totals.ReceivedPackets + t.Totals.SentPackets}",
+                    $"{t.Totals.Drops}",
+                ],
+            "CONTAINER",
+            "HOST",
+            "NETWORK",
+            "RATE",
+            "RECEIVED",
+            "SENT",
+            "PACKETS",
+            "DROPS"
         );
 
     private static Table BuildHostTable(List<MemberDetail> hosts, int maxRows) =>

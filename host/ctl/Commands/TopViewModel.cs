@@ -12,6 +12,7 @@ internal sealed class TopViewModel(Func<double> clock)
     private const int MaxRecentEvents = 5;
     private readonly Dictionary<(string Kind, string Key), StateMessage> _state = [];
     private readonly Queue<(double At, string Name)> _rateSamples = new();
+    private double _trafficAt;
 
     /// <summary>Whether the connection was lost, leaving the last known state.</summary>
     public bool IsStale { get; set; }
@@ -36,6 +37,26 @@ internal sealed class TopViewModel(Func<double> clock)
 
     /// <summary>The most recent events, oldest first.</summary>
     public Queue<JournalMessage> RecentEvents { get; } = new();
+
+    /// <summary>The containers with their bytes per second since the previous report, the busiest first.</summary>
+    public List<(EndpointTraffic Totals, double? Rate)> Traffic { get; private set; } = [];
+
+    public IReadOnlyList<string> TrafficGaps { get; private set; } = [];
+
+    public void SetTraffic(TrafficReport report)
+    {
+        var (before, now) = (Traffic.ToLookup(t => (t.Totals.Host, t.Totals.Id), t => GetBytes(t.Totals)), clock());
+        Traffic = [.. report.Endpoints.Select(e => (e, Rate: GetRate(e))).OrderByDescending(t => t.Rate)];
+        (TrafficGaps, _trafficAt) = (report.Gaps, now);
+
+        // A re-created interface starts at zero.
+        double? GetRate(EndpointTraffic e) =>
+            before[(e.Host, e.Id)].ToList() is [var bytes] && bytes <= GetBytes(e)
+                ? (GetBytes(e) - bytes) / (now - _trafficAt)
+                : null;
+
+        static long GetBytes(EndpointTraffic e) => e.ReceivedBytes + e.SentBytes;
+    }
 
     /// <exception cref="System.Text.Json.JsonException">The payload does not match its event type.</exception>
     public void Apply(SseItem<string> item)

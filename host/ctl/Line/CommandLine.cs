@@ -51,6 +51,7 @@ internal static class CommandLine
             "Diagnostic commands",
             NodeCommands.Doctor(globals),
             TraceCommands.Build(globals),
+            FlowsCommand.Build(globals),
             WhoisCommand.Build(globals),
             EventCommands.Build(globals),
             TopCommand.Build(globals),

@@ -3,6 +3,7 @@ using IpvlanActors.Daemon.Features.Dhcp;
 using IpvlanActors.Daemon.Features.Discovery;
 using IpvlanActors.Daemon.Features.Dns;
 using IpvlanActors.Daemon.Features.Encryption;
+using IpvlanActors.Daemon.Features.Flows;
 using IpvlanActors.Daemon.Features.HostGuard;
 using IpvlanActors.Daemon.Features.Macvlan;
 using IpvlanActors.Daemon.Features.Nat;
@@ -35,6 +36,7 @@ internal abstract class Feature
         new SlaacFeature(),
         new DiscoveryFeature(),
         new MacvlanFeature(),
+        new FlowsFeature(),
     ];
 
     /// <summary>The feature's rows in <see cref="HealthChecks.All"/>.</summary>

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization.Metadata;
 using IpvlanActors.Daemon.Enrolment;
+using IpvlanActors.Daemon.Features.Flows;
 using IpvlanActors.Daemon.Features.Policy;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Web;
@@ -98,6 +99,7 @@ internal static partial class ApiServer
         EndpointApi.Map(app, daemon.Node);
         TraceApi.Map(app, daemon.Node);
         PolicyApi.Map(app, daemon.Node);
+        FlowApi.Map(app, daemon.Node);
         DirectoryApi.Map(app, daemon.Node.Context.ReadModels);
         NodeApi.Map(app, daemon, isPublic);
         BgpApi.Map(app, daemon);

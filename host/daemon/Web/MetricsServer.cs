@@ -1,3 +1,4 @@
+using IpvlanActors.Daemon.Features.Flows;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Telemetry;
 
@@ -25,6 +26,7 @@ internal static class MetricsServer
         });
         var app = builder.Build();
         app.UseOpenTelemetryPrometheusScrapingEndpoint(telemetry.Metrics, null, WebServer.MetricsPath, null, null);
+        app.MapGet(FlowApi.MetricsPath, () => FlowApi.Scrape(daemon.Node));
         return await app.StartOrDispose();
     }
 }

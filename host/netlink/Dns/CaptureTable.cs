@@ -43,6 +43,9 @@ internal static class CaptureTable
             [.. rules.Select(r => Match(rule, r).Dnat(r.Listener))],
             new(NF_INET_LOCAL_OUT, NatPriority) { Type = "nat" }
         );
+
+        // No packet passes this chain. Counting must start with the tracking, or early connections would have no bytes.
+        table.Chains["count"] = new([rule.HasBytes().Accept()]);
         if (hasZones)
         {
             // This chain sees every packet, and not only the first of a connection.

@@ -176,6 +176,12 @@ internal static class LinkRequests
         writer.End();
     }
 
+    public static void DumpWithCounters(ref NetlinkWriter writer, uint sequence)
+    {
+        Begin(ref writer, Rtnetlink.RTM_GETLINK, Nl.NLM_F_DUMP, sequence, Header(0));
+        writer.End();
+    }
+
     /// <summary>Sets arp_notify through netlink, which needs no access to /proc/sys.</summary>
     private static void WriteArpNotify(ref NetlinkWriter writer, bool withFilter)
     {

@@ -83,6 +83,23 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
         }
     }
 
+    /// <summary>Opens a container's namespace, or returns null if it does not exist.</summary>
+    /// <param name="triesOtherPaths">Whether to fall back as <see cref="Find"/> does.</param>
+    public static NetworkNamespace? TryFind(Sandbox sandbox, bool triesOtherPaths = true)
+    {
+        try
+        {
+            if (sandbox.Inode == 0)
+                return Exists(sandbox.Path) ? Open(sandbox.Path) : null;
+            return triesOtherPaths ? Find(sandbox, "open") : Open(sandbox, "open");
+        }
+        // EINVAL: a runtime creates the file before it mounts the namespace on it.
+        catch (NetlinkException e) when (e.Fault is { Class: FaultClass.NotFound } or { Errno: Errno.EINVAL })
+        {
+            return null;
+        }
+    }
+
     /// <summary>
     /// Opens a container's namespace and verifies that its boot ID and inode match the recorded ones.
     /// </summary>

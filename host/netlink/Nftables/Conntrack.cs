@@ -7,7 +7,7 @@ namespace IpvlanActors.Netlink.Nftables;
 internal readonly record struct Connection(PortProtocol Protocol, SocketEnd Client, SocketEnd Server);
 
 /// <summary>Finds, creates and deletes entries of the kernel's connection tracking table.</summary>
-internal static class Conntrack
+internal static partial class Conntrack
 {
     /// <summary>The kernel's default timeouts for established connections, in seconds.</summary>
     private const uint TcpTimeout = 432_000,

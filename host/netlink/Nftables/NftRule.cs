@@ -170,6 +170,9 @@ internal sealed class RuleBuilder
     public RuleBuilder HasBits(uint key, uint bits) =>
         LoadConntrack(key).Add((ref w) => w.Mask(BitConverter.GetBytes(bits))).Compare(NFT_CMP_NEQ, new byte[4]);
 
+    /// <summary>Loading a rule with this match makes the namespace count the bytes of its connections.</summary>
+    public RuleBuilder HasBytes() => LoadConntrack(NFT_CT_BYTES).Compare(NFT_CMP_NEQ, new byte[8]);
+
     /// <summary>Matches a direction of a tracked connection. An invalid packet has neither.</summary>
     public RuleBuilder Direction(byte direction) => LoadConntrack(NFT_CT_DIRECTION).Compare(NFT_CMP_EQ, direction);
 

@@ -251,33 +251,9 @@ public sealed class FilterTables : IFilterTables
     }
 
     /// <summary>Opens a container's namespace, or returns null if it does not exist.</summary>
-    private static NetworkNamespace? Open(Sandbox sandbox, FilterMode mode)
-    {
-        if (sandbox.Inode != 0)
-        {
-            // Another path may lead to a newer namespace with this inode, which only the link can rule out.
-            return TryOpen(() =>
-                mode == FilterMode.Prepare
-                    ? NetworkNamespace.Open(sandbox, "open")
-                    : NetworkNamespace.Find(sandbox, "open")
-            );
-        }
-
-        return NetworkNamespace.Exists(sandbox.Path) ? TryOpen(() => NetworkNamespace.Open(sandbox.Path)) : null;
-
-        static NetworkNamespace? TryOpen(Func<NetworkNamespace> open)
-        {
-            try
-            {
-                return open();
-            }
-            // EINVAL: a runtime creates the file before it mounts the namespace on it.
-            catch (NetlinkException e) when (e.Fault is { Class: FaultClass.NotFound } or { Errno: Errno.EINVAL })
-            {
-                return null;
-            }
-        }
-    }
+    /// <summary>Another path may lead to a newer namespace with this inode, which only the link can rule out.</summary>
+    private static NetworkNamespace? Open(Sandbox sandbox, FilterMode mode) =>
+        NetworkNamespace.TryFind(sandbox, triesOtherPaths: mode != FilterMode.Prepare);
 
     private static (NetlinkSocket Routing, NetlinkSocket Netfilter) OpenSockets()
     {

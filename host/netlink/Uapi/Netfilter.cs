@@ -24,6 +24,8 @@ internal static class Netfilter
     public const ushort CTA_PROTOINFO = 4;
     public const ushort CTA_TIMEOUT = 7;
     public const ushort CTA_MARK = 8;
+    public const ushort CTA_COUNTERS_ORIG = 9;
+    public const ushort CTA_COUNTERS_REPLY = 10;
     public const ushort CTA_ZONE = 18;
     public const ushort CTA_MARK_MASK = 21;
     public const ushort CTA_FILTER = 25;
@@ -42,6 +44,7 @@ internal static class Netfilter
     public const ushort CTA_PROTOINFO_TCP_STATE = 1;
     public const ushort CTA_PROTOINFO_TCP_FLAGS_ORIGINAL = 4;
     public const ushort CTA_PROTOINFO_TCP_FLAGS_REPLY = 5;
+    public const ushort CTA_COUNTERS_BYTES = 2;
     public const ushort CTA_STATS_GLOBAL_ENTRIES = 1;
 
     public const uint IPS_SEEN_REPLY = 1 << 1;

@@ -72,6 +72,7 @@ internal static class NfFilters
     public const uint NFT_CT_DIRECTION = 1;
     public const uint NFT_CT_STATUS = 2;
     public const uint NFT_CT_MARK = 3;
+    public const uint NFT_CT_BYTES = 15;
     public const uint NFT_CT_SRC_IP = 19;
     public const uint NFT_CT_SRC_IP6 = 21;
     public const byte IP_CT_DIR_REPLY = 1;

@@ -214,6 +214,8 @@ internal sealed partial class ScheduleRun
         await CheckRoutes();
         await RecordCheckpoint();
         await _watch.Start(confirmed);
+        if (members.TrueForAll(m => m.Daemon.Programs == Machine.BinDirectory))
+            await Require("flows", Bound.Change, () => FindUnlistedTraffic(members[Rounds % members.Count]));
         return true;
     }
 

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using IpvlanActors.Tests.Lab.Generated.Hosts;
+using IpvlanActors.Tests.Lab.Generated.Model;
 using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Generated;
@@ -25,6 +26,29 @@ internal sealed partial class ScheduleRun
             || certificates.SingleOrDefault(c => c.Host == m.Name)?.Expires is null
         );
         return wrong is null ? null : $"{host.Name} lacks the role, version or certificate of {wrong.Name}";
+    }
+
+    /// <summary>Open connections between containers must be listed, and ready containers have counters.</summary>
+    private async Task<string?> FindUnlistedTraffic(FaultyHost host)
+    {
+        var direct = _watch.Open.Where(f =>
+            f is { From.Network.Length: > 0, To.Network.Length: > 0 } && f.Dialled.Address.Equals(f.To.Address)
+        );
+        foreach (var flow in direct.Where(f => !IsMachine(f.From.Party) && !IsMachine(f.To.Party)).Take(3))
+        {
+            var report = await Get<FlowReport>(host, $"v1/flows?from={flow.From.Address}&to={flow.To.Address}");
+            if (!report.Flows.Any(f => f.Port == flow.Port && f.Connections > 0))
+                return $"{host.Name} does not list {flow}. {string.Join(' ', report.Gaps)}";
+            Count("listed flows", 1);
+        }
+
+        var counted = (await host.Ctl.Traffic()).Endpoints.Select(e => e.Id).ToHashSet();
+        var ready = (await Task.WhenAll(Members.Select(m => m.Ctl.Endpoints()))).SelectMany(e => e);
+        return ready.FirstOrDefault(e => e is { Ready: true, Name: not "@host" } && !counted.Contains(e.Id)) is { } lost
+            ? $"{host.Name} has no counters for {lost.Name}"
+            : null;
+
+        bool IsMachine(Party party) => _model.Machines.Contains(party);
     }
 
     private static async Task<string?> FindWrongBundle(FaultyHost host)

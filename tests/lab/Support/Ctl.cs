@@ -59,6 +59,8 @@ public sealed class Ctl(DaemonProcess daemon)
 
     public Task<IReadOnlyList<RouteDetail>> Routes() => Read<IReadOnlyList<RouteDetail>>("v1/routes");
 
+    public Task<TrafficReport> Traffic() => Read<TrafficReport>("v1/traffic");
+
     /// <summary>Reads the journal file itself, so it works with the daemon down too.</summary>
     public Task<ShellResult> Journal(string line) =>
         Shell.Run(Program, ["journal", .. SplitArguments(line), "--data", daemon.Data], seconds: 30);

@@ -20,6 +20,7 @@ public sealed class FeatureWallTests
         ["Discovery"] = ["ServiceAddresses"],
         ["Dns"] = ["Nat", "Policy"],
         ["Encryption"] = ["Macvlan", "Nat"],
+        ["Flows"] = ["Policy"],
         ["HostGuard"] = [],
         ["Macvlan"] = ["Nat"],
         ["Nat"] = ["Policy", "ServiceAddresses"],

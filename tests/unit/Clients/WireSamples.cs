@@ -516,6 +516,10 @@ internal static partial class WireSamples
                 },
             },
         },
+        new Wire.Request { ListFlows = new() { From = "a" } },
+        new Wire.Reply { Flows = new() { Flows = { new Wire.Flow { Bytes = 0 } } } },
+        new Wire.Request { ListTraffic = new() },
+        new Wire.Reply { Traffic = new() { Endpoints = { new Wire.EndpointTraffic { Drops = 1 } } } },
     ];
 
     private static Dictionary<string, string> Map(string key, string value) => new() { [key] = value };

@@ -387,6 +387,17 @@ internal static partial class ClusterSamples
         new HostReportRequest(0) { MergingHost = Host },
         new RegistryVersionRequest(At),
         new RelayReply(new(302, 301, []), new(-5, Time)),
+        new FlowsQuery(null),
+        new FlowsReply(
+            [
+                new(Ip.Parse("10.1.0.2"), Ip.Parse("10.1.0.3"), new(6, 22, 22), true, 3, 0, IsFromServer: true),
+                new(Ip.Parse("fd00::2"), Ip.Parse("fd00::3"), new(1, 0, 65535), false, 1, null, IsFromServer: false),
+            ],
+            [Ip.Parse("10.1.0.3")],
+            ["gap"]
+        ),
+        new TrafficQuery(Holder.Network),
+        new TrafficReply([new("id", "web", "shop", "h1") { ReceivedBytes = 1, Drops = 2 }], ["gap"]),
     ];
 
     private static DirectoryEntry Holder =>

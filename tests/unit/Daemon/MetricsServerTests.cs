@@ -5,6 +5,7 @@ using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
+using IpvlanActors.Runtime.Flows;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
@@ -32,11 +33,32 @@ public sealed class MetricsServerTests : IAsyncLifetime
         http.DefaultRequestHeaders.Host = "n1.example";
 
         Assert.Contains("ipvland_problems", await http.GetStringAsync("/metrics"), StringComparison.Ordinal);
-        foreach (var path in (string[])["/", "/v1/status", "/v1/endpoints", "/readyz"])
+        foreach (var path in (string[])["/", "/v1/status", "/v1/endpoints", "/v1/flows", "/readyz"])
         {
             using var response = await http.GetAsync(path);
             Assert.Equal(HttpStatusCode.NotFound, response.StatusCode);
         }
+    }
+
+    [Fact]
+    public async Task Counters_of_containers_are_served_apart_from_the_public_metrics()
+    {
+        var reader = new FakeFlowReader { Counters = { ["/run/netns/c1"] = new(1, 2, 3, 4, 5) } };
+        new FlowCollector(_node.Context, () => reader).Register();
+        await _node.Create("shop", "10.1.0.0/24", ("parent", "eth0"));
+        var endpoint = await _node.Join("shop", _host.Container("c1"), "secret");
+        var daemon = CreateDaemon("127.0.0.1", _port);
+        using var telemetry = new NodeTelemetry(daemon, daemon.Settings.ServesMetrics);
+        await using var server = await MetricsServer.Start(daemon, telemetry);
+        using var http = new HttpClient { BaseAddress = new($"http://127.0.0.1:{_port}") };
+
+        Assert.DoesNotContain("secret", await http.GetStringAsync("/metrics"), StringComparison.Ordinal);
+        Assert.Contains(
+            "\nipvland_container_sent_bytes_total{ipvland_container=\"secret\",ipvland_network_display_name=\"shop\","
+                + $"ipvland_endpoint=\"{endpoint.Endpoint.Value}\"}} 2\n",
+            await http.GetStringAsync("/v1/traffic/metrics"),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]

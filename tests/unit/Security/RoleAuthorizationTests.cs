@@ -11,6 +11,7 @@ using IpvlanActors.Daemon.Security;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Flows;
 using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Tests.Unit.Http;
 using IpvlanActors.Tests.Unit.Runtime;
@@ -62,6 +63,9 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
         new(Reader, "GET /v1/openapi.json"),
         new(Reader, "GET /v1/policy/rules", new ListRulesCommand(), Ask.ListRules),
         new(Reader, "GET /v1/policy/denials", new ListDenialsCommand(), Ask.ListDenials),
+        new(Reader, "GET /v1/flows", new ListFlowsCommand(), Ask.ListFlows),
+        new(Reader, "GET /v1/traffic", new ListTrafficCommand(), Ask.ListTraffic),
+        new(Reader, "GET /v1/traffic/metrics"),
         new(Reader, "GET /v1/routes"),
         new(Reader, "GET /v1/status"),
         new(Reader, "GET /v1/version"),
@@ -296,6 +300,8 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
             Ask.ChangePolicy => client.ChangePolicy(new()),
             Ask.ListRules => client.Rules(),
             Ask.ListDenials => client.Denials(),
+            Ask.ListFlows => client.Flows(),
+            Ask.ListTraffic => client.Traffic(),
             Ask.ListPast => client.GetPastState(DateTimeOffset.UnixEpoch),
             _ => throw new ArgumentOutOfRangeException(nameof(request)),
         };

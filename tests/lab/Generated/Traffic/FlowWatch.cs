@@ -17,6 +17,9 @@ internal sealed class FlowWatch(Prober prober) : IDisposable
 
     private readonly List<Watched> _flows = [];
 
+    /// <summary>The TCP connections that are kept open.</summary>
+    public IEnumerable<Flow> Open => _flows.Select(w => w.Flow).Where(f => !f.IsUdp);
+
     /// <param name="predictions">Predictions that real packets have just confirmed.</param>
     public async Task Start(Dictionary<Flow, bool> predictions)
     {

@@ -1,0 +1,150 @@
+using System.Diagnostics;
+using System.Net.Sockets;
+using System.Text.Json;
+using IpvlanActors.Domain.Listings;
+using IpvlanActors.Tests.Lab.Nat;
+using IpvlanActors.Tests.Lab.Support;
+using Xunit;
+using static IpvlanActors.Tests.Lab.Nat.AddressEcho;
+
+namespace IpvlanActors.Tests.Lab.Flows;
+
+/// <summary>Tests <c>ipvlanctl flows</c> and the containers' counters on two hosts.</summary>
+public sealed class FlowTests(TwoHostCluster cluster) : ClusterTestBase<TwoHostCluster>(cluster)
+{
+    [NatFact]
+    public async Task Flows_of_a_private_network_have_bytes_from_the_start_and_include_denials()
+    {
+        await Cluster.CreateNetwork("--subnet 10.7.0.0/16 --subnet fd07::/64 -o parent=eth0 -o nat=on shop");
+        var (web, sibling) = (await H1.RunContainer("shop"), await H1.RunContainer("shop --ip 10.7.9.9"));
+        var db = await H2.RunContainer("shop --ip 10.7.8.8 --ip6 fd07::88 --publish 8080:80");
+        using AddressEcho remote = new(db.Namespace.Path),
+            local = new(sibling.Namespace.Path);
+        await web.AssertCanPing(db);
+        foreach (var server in new[] { "10.7.8.8:80", "[fd07::88]:80", "10.7.9.9:80" })
+            await Connect(web.Namespace.Path, server);
+        await Connect(web.Namespace.Path, "10.7.8.8:80", ProtocolType.Udp);
+        await Connect(H1.Namespace.Path, $"{H2.Address}:8080");
+
+        var (from, to) = ($"shop/{web.Name}", $"shop/{db.Name}");
+        await Eventually.Holds(
+            async () =>
+            {
+                var report = await Read(H2, "--network shop");
+                Assert.Empty(report.Gaps);
+                Lines.AssertEquivalent(
+                    [
+                        $"{from} {to} 80/tcp answered 2",
+                        $"{from} {to} 80/udp answered 1",
+                        $"{from} shop/{sibling.Name} 80/tcp answered 1",
+                        $"h1 (host) {to} 80/tcp answered 1",
+                    ],
+                    Describe(report)
+                );
+
+                // The query has one byte, the reply has the client's address, and each has 28 bytes of headers.
+                var client = (await web.GetAddresses())[0].Split('/')[0];
+                Assert.Equal(57 + client.Length, report.Flows.Single(f => f.Port == "80/udp").Bytes);
+            },
+            10,
+            H2
+        );
+
+        var link = JsonDocument.Parse((await db.Namespace.Run("ip", "-s", "-j", "link", "show", "eth0")).Out);
+        var received = link.RootElement[0].GetProperty("stats64").GetProperty("rx").GetProperty("bytes").GetInt64();
+        var traffic = (await H1.Ctl.Traffic()).Endpoints.Single(e => e.Name == db.Name);
+        Assert.Equal(("h2", "shop", 0L), (traffic.Host, traffic.Network, traffic.Drops));
+        Assert.InRange(traffic.ReceivedBytes, received, received + 1000);
+        Assert.InRange(traffic.SentPackets, 7, 100);
+        Assert.Matches($@"{db.Name} +h2 +shop +- +[\d.]+k?B ", await H1.Ctl.RunChecked("top"));
+
+        await H1.Ctl.RunChecked("network update -o policy=closed shop");
+        Assert.Equal("AccessDenied", await Connect(web.Namespace.Path, "10.7.8.8:5432", ProtocolType.Udp));
+        Assert.Matches($"\n{from} +{to} +5432/udp +denied ", await H2.Ctl.RunChecked($"flows --to {db.Name}"));
+        Assert.Contains("'bd' is no container", (await H2.Ctl.Run("flows --to bd")).Err, StringComparison.Ordinal);
+    }
+
+    [NatFact]
+    public async Task Network_without_tracking_shows_sockets_until_the_advice_is_followed()
+    {
+        var (web, db) = await Cluster.RunContainers("--subnet 10.6.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 plain");
+        var server = $"{(await db.GetAddresses())[0].Split('/')[0]}:80";
+        using var echo = new AddressEcho(db.Namespace.Path);
+        await web.AssertCanPing(db);
+        await Connect(web.Namespace.Path, server);
+        var ends = $"plain/{web.Name} plain/{db.Name}";
+
+        await Eventually.Holds(
+            async () => Assert.Equal([$"{ends} 80/tcp answered 1"], Describe(await Read(H1))),
+            10,
+            H1
+        );
+        var report = await Read(H1);
+        Assert.Null(report.Flows[0].Bytes);
+        await H1.Ctl.RunChecked(Assert.Single(report.Gaps).Split('\'')[1]["ipvlanctl ".Length..]);
+
+        string[] arguments = ["--socket", H1.Daemon.Socket, "flows", "--follow", "--from", web.Name];
+        using var follower = Process.Start(
+            new ProcessStartInfo(H1.Ctl.Program, arguments) { RedirectStandardOutput = true }
+        )!;
+        try
+        {
+            var next = ReadUntil(follower, "80/udp");
+            await Eventually.Holds(
+                async () =>
+                {
+                    await Connect(web.Namespace.Path, server, ProtocolType.Udp);
+                    Assert.True(next.IsCompleted);
+                },
+                20,
+                H1
+            );
+            Assert.Matches($@"Z  {ends.Split(' ')[0]} -> \S+  80/udp  answered  connections=\d+ bytes=\d", await next);
+        }
+        finally
+        {
+            follower.Kill();
+        }
+    }
+
+    [NatFact]
+    public async Task Host_that_forwards_every_packet_reports_the_real_server()
+    {
+        await Cluster.CreateNetwork(
+            "--subnet 10.5.0.0/16 -o parent=eth0 -o nat=on -o dns=off -o ipvlan_flag=vepa pods"
+        );
+        var (web, db) = (await H1.RunContainer("pods"), await H1.RunContainer("pods --publish 8081:80"));
+        using var echo = new AddressEcho(db.Namespace.Path);
+        await Read(H1);
+
+        await Connect(web.Namespace.Path, $"{H1.Address}:8081");
+
+        var report = await Read(H1, "--network pods");
+        Assert.Equal([$"pods/{web.Name} pods/{db.Name} 80/tcp answered 1"], Describe(report));
+        Assert.InRange(report.Flows[0].Bytes ?? 0, 200, 1000);
+    }
+
+    private static async Task<FlowReport> Read(LabHost host, string filter = "") =>
+        JsonSerializer.Deserialize<FlowReport>(
+            await host.Ctl.RunChecked($"flows --format json {filter}".Trim()),
+            JsonSerializerOptions.Web
+        )!;
+
+    private static string[] Describe(FlowReport report) =>
+        [
+            .. report
+                .Flows.Where(f => f.Port != "icmp")
+                .Select(f => $"{f.From} {f.To} {f.Port} {f.State} {f.Connections}"),
+        ];
+
+    private static async Task<string?> ReadUntil(Process process, string text)
+    {
+        while (await process.StandardOutput.ReadLineAsync() is { } line)
+        {
+            if (line.Contains(text, StringComparison.Ordinal))
+                return line;
+        }
+
+        return null;
+    }
+}
