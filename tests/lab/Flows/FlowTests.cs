@@ -17,7 +17,7 @@ public sealed class FlowTests(TwoHostCluster cluster) : ClusterTestBase<TwoHostC
     {
         await Cluster.CreateNetwork("--subnet 10.7.0.0/16 --subnet fd07::/64 -o parent=eth0 -o nat=on shop");
         var (web, sibling) = (await H1.RunContainer("shop"), await H1.RunContainer("shop --ip 10.7.9.9"));
-        var db = await H2.RunContainer("shop --ip 10.7.8.8 --ip6 fd07::88 --publish 8080:80");
+        var db = await RunOnH2("shop --ip 10.7.8.8 --ip6 fd07::88 --publish 8080:80");
         using AddressEcho remote = new(db.Namespace.Path),
             local = new(sibling.Namespace.Path);
         await web.AssertCanPing(db);
@@ -67,7 +67,8 @@ public sealed class FlowTests(TwoHostCluster cluster) : ClusterTestBase<TwoHostC
     [NatFact]
     public async Task Network_without_tracking_shows_sockets_until_the_advice_is_followed()
     {
-        var (web, db) = await Cluster.RunContainers("--subnet 10.6.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 plain");
+        await Cluster.CreateNetwork("--subnet 10.6.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 plain");
+        var (web, db) = (await H1.RunContainer("plain"), await RunOnH2("plain"));
         var server = $"{(await db.GetAddresses())[0].Split('/')[0]}:80";
         using var echo = new AddressEcho(db.Namespace.Path);
         await web.AssertCanPing(db);
@@ -146,5 +147,14 @@ public sealed class FlowTests(TwoHostCluster cluster) : ClusterTestBase<TwoHostC
         }
 
         return null;
+    }
+
+    /// <summary>Each host numbers its own containers, and two with one name would share their rows.</summary>
+    private async Task<Container> RunOnH2(string arguments)
+    {
+        var container = await H2.NewContainer();
+        return H1.Containers.Any(c => c.Name == container.Name)
+            ? await RunOnH2(arguments)
+            : await H2.Join(container, arguments);
     }
 }
