@@ -32,7 +32,10 @@ internal static class KernelRefusal
                     ? $"{fault.Text}. {fix}"
                     : $"{fault.Text}: this kernel lacks a required feature. Run 'ipvlanctl doctor'."
             ),
-            _ => new Refusal(RefusalCodes.KernelRefused, fault.Text),
+            _ => new Refusal(
+                RefusalCodes.KernelRefused,
+                fault.SuggestedFix is { } advice ? $"{fault.Text.TrimEnd('.')}. {advice}" : fault.Text
+            ),
         };
 }
 
