@@ -63,7 +63,8 @@ updateStrategy:
     maxUnavailable: 1
 
 metrics:
-  # Serves /metrics on each node's address, without TLS or authentication.
+  # Serves /metrics, and the pods' counters at /v1/traffic/metrics, on each node's address, without TLS or
+  # authentication.
   enabled: false
   port: 7442
   # These need the Prometheus Operator. It selects them by their labels, such as "release: prometheus".

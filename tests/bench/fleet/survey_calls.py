@@ -16,7 +16,7 @@ endpoints?network=net0 | endpoints/e0 | endpoints/app-0 | directory/hosts | dire
 directory/endpoints?network=net0 | routes | policy/rules | policy/denials | whois?query=app-0 | journal
 journal?limit=10 | journal/{stream} | journal/{stream}/state | events?from=0&follow=false&only=journal
 events?from=0&follow=false&only=journal&endpoint=e0 | history/events?endpoint=e0 | history/state?at={now}
-history/definitions?at={now}
+history/definitions?at={now} | flows | flows?network=net0 | traffic | traffic/metrics
 """
 COMMANDS = """
 version | status | top | page | reload | completions bash | network ls | network ls --at now | network inspect net0
@@ -26,7 +26,7 @@ policy export | policy denied | policy suggest | route ls | whois app-0 | whois 
 events --network net0 | events --endpoint e0 | events --all-hosts | events --all-hosts --endpoint job-0
 cluster status | cluster ls | cluster token ls | cluster ca status | access credentials | access ls
 bgp config bird --as 65001 --router 198.18.0.254 | journal ls | journal ls --by root | journal show net0
-journal show e0 | journal replay net0 | journal verify
+journal show e0 | journal replay net0 | journal verify | flows | flows --to app-0
 """
 
 
