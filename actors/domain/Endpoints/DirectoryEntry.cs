@@ -68,6 +68,13 @@ public sealed record DirectoryEntry(
             Services = [.. endpoint.GetHeldAddresses(bootId).Select(h => new ServiceRole(h.Address, h.Claim, false))],
         };
 
+    /// <summary>Returns the entry with the endpoint's <see cref="Ports"/>.</summary>
+    public DirectoryEntry WithPorts(EndpointState endpoint) =>
+        this with
+        {
+            Ports = [.. endpoint.Spec.Published?.All.Take(MaxPorts).Select(p => p.ToString()) ?? []],
+        };
+
     /// <summary>Returns the entry of a container without IPv6, whose IPv6 addresses are only listed.</summary>
     public DirectoryEntry WithUnusedIpv6() =>
         this with

@@ -39,6 +39,10 @@ public sealed record MemberDetail(
     /// <summary>The version of ipvland. Empty for an absent host.</summary>
     public string Version { get; init; } = "";
 
+    /// <summary>Returns the status to show users. Akka keeps calling a member Up until it is removed.</summary>
+    public static string GetDisplayStatus(string status, bool isReachable) =>
+        status is "Up" or "WeaklyUp" && !isReachable ? "down" : status;
+
     /// <summary>The table of 'ipvlanctl cluster ls' and 'cluster status'.</summary>
     public static Column[] Columns =>
         [

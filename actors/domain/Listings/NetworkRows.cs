@@ -38,6 +38,9 @@ public sealed record NetworkSummary(
     /// <summary>The endpoints on all hosts. Null on a standalone host, in events and for a past time.</summary>
     public int? ClusterEndpoints { get; init; }
 
+    /// <summary>The use of each subnet from which ipvland allocates. Null in events and for a past time.</summary>
+    public IReadOnlyList<SubnetUsage>? Usage { get; init; }
+
     /// <summary>The driver name shown by <c>docker network ls</c>.</summary>
     public string Driver { get; init; } = "ipvland";
 
@@ -54,6 +57,11 @@ public sealed record NetworkSummary(
             new("CLUSTER ENDPOINTS", "clusterEndpoints") { IsOptional = true },
         ];
 }
+
+/// <summary>The addresses of a subnet that endpoints on any host have.</summary>
+/// <param name="Range">The range to which allocation is limited, or empty.</param>
+/// <param name="Size">The number of addresses that ipvland can allocate. It is approximate above 2^53.</param>
+public sealed record SubnetUsage(string Subnet, string Range, int Used, double Size);
 
 /// <summary>A block: a range of a subnet from which one host allocates addresses.</summary>
 /// <param name="Host">The name of the host that owns the block.</param>

@@ -188,12 +188,11 @@ internal static class ClusterCommands
             RowsProperty = "members",
         };
 
-    /// <summary>Akka keeps calling a member Up until it is removed.</summary>
     private static string FormatStatus(JsonElement row)
     {
-        var (status, copyOf) = (GetText(row, "status"), GetText(row, "copyOf"));
-        if (status is "Up" or "WeaklyUp" && row.GetProperty("reachable").ValueKind == JsonValueKind.False)
-            status = "down";
+        var isReachable = JsonFields.GetValue(row, "reachable").ValueKind != JsonValueKind.False;
+        var status = MemberDetail.GetDisplayStatus(GetText(row, "status"), isReachable);
+        var copyOf = GetText(row, "copyOf");
         return copyOf.Length == 0 ? status : $"{status}, a copy of {copyOf}";
     }
 

@@ -39,7 +39,7 @@ internal static class NetworkApi
         app.MapGet("/v1/networks", (HttpContext http) =>
                 Paging.List(
                     http,
-                    ListNetworks(node.Context.ReadModels),
+                    NetworkListBuilder.Build(node.Context.ReadModels),
                     n => n.Id,
                     all => all.OrderBy(n => n.Name, StringComparer.Ordinal),
                     n => n,
@@ -117,20 +117,6 @@ internal static class NetworkApi
 
     public static NetworkChangeDetail MapChange(SpecChange change) =>
         new(change.Subject, change.Before, change.After, SpecChange.GetName(change.Effect));
-
-    /// <summary>Counts this host's own endpoints from its journal, because the directory lags.</summary>
-    private static IEnumerable<NetworkSummary> ListNetworks(ReadModels models)
-    {
-        var (networks, directory) = (StateItems.ListNetworks(models), models.Directory.Current);
-        if (models.Catalogue.Current.Hosts.Count < 2)
-            return networks;
-        var remote = directory
-            .Hosts.Where(host => host != models.View.Current.Host.Id && !models.IsHostForgotten(host))
-            .SelectMany(directory.GetEndpoints)
-            .CountBy(endpoint => endpoint.Network.Value)
-            .ToDictionary();
-        return networks.Select(n => n with { ClusterEndpoints = n.Endpoints + remote.GetValueOrDefault(n.Id) });
-    }
 
     private static UpdateNetworkCommand ToUpdate(string name, UpdateNetworkRequest r) =>
         new(

@@ -1,18 +1,11 @@
 using System.Diagnostics.Metrics;
+using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Telemetry;
 
 /// <summary>The gauges of subnet capacity.</summary>
 internal sealed class AddressGauges(IClusterModels models)
 {
-    /// <summary>The subnets from which ipvland allocates, with the range that it uses.</summary>
-    private IEnumerable<(NetworkId Id, SubnetSpec Subnet, AddressRange Range)> Subnets =>
-        from network in models.Catalogue.Current.Networks
-        let spec = network.Value.Spec
-        from subnet in spec.Subnets
-        where !(spec.UsesDhcp && subnet.Prefix.Family == IpFamily.V4)
-        select (network.Key, subnet, subnet.Range ?? subnet.Prefix);
-
     public void AddTo(Meter meter)
     {
         meter.CreateObservableGauge(
@@ -29,31 +22,19 @@ internal sealed class AddressGauges(IClusterModels models)
         );
     }
 
-    private static double GetSize(SubnetSpec subnet, AddressRange range)
-    {
-        var first = range.First > subnet.FirstUsable ? range.First : subnet.FirstUsable;
-        var last = range.Last < subnet.LastUsable ? range.Last : subnet.LastUsable;
-        return AddressRange.Create(first, last) is { } usable
-            ? usable.CountPrefixes(first.BitWidth) - subnet.CountReserved(first, last)
-            : 0;
-    }
-
     private IEnumerable<Measurement<double>> ObserveSizes() =>
-        from s in Subnets
-        select new Measurement<double>(
-            GetSize(s.Subnet, s.Range),
-            Tags.Network(s.Id, models, Tags.Subnet(s.Subnet.Prefix))
-        );
+        from network in models.Catalogue.Current.Networks
+        from usage in NetworkListBuilder.GetUsage(network.Value.Spec, [])
+        select new Measurement<double>(usage.Size, GetTags(network.Key, usage));
 
     private IEnumerable<Measurement<int>> ObserveUse()
     {
-        var used = models
-            .Directory.Current.All.SelectMany(e => e.Addresses, (e, a) => (e.Network, a.Address))
-            .ToLookup(a => a.Network, a => a.Address);
-        return from s in Subnets
-            select new Measurement<int>(
-                used[s.Id].Count(s.Range.Contains),
-                Tags.Network(s.Id, models, Tags.Subnet(s.Subnet.Prefix))
-            );
+        var endpoints = NetworkListBuilder.ListAddresses(models);
+        return from network in models.Catalogue.Current.Networks
+            from usage in NetworkListBuilder.GetUsage(network.Value.Spec, endpoints[network.Key])
+            select new Measurement<int>(usage.Used, GetTags(network.Key, usage));
     }
+
+    private KeyValuePair<string, object?>[] GetTags(NetworkId network, SubnetUsage usage) =>
+        Tags.Network(network, models, Tags.Subnet(Prefix.Parse(usage.Subnet)));
 }

@@ -37,7 +37,7 @@ public static class PastStateReader
             hasUnreadable |= entries.Exists(e => e.Event is null);
             var events = entries.Select(e => e.Event).OfType<EndpointEvent>();
             if (events.Aggregate(EndpointDecider.Initial, EndpointDecider.Evolve) is { Exists: true } endpoint)
-                endpoints.Add(DirectoryEntry.From(default, endpoint, bootId ?? ""));
+                endpoints.Add(DirectoryEntry.From(default, endpoint, bootId ?? "").WithPorts(endpoint));
         }
 
         return new([.. endpoints])

@@ -94,7 +94,7 @@ public sealed class ListTests : IAsyncLifetime
     [InlineData("network ls --format '{{.Labels.tier}} {{.Labels}}'", "db tier=db,owner=ops")]
     [InlineData(
         "network ls --format '{{json .}}' -f name=web",
-        """{"id":"cc","name":"web_net","mode":"l3s","parent":"eth0","subnets":["10.2.0.0/16"],"endpoints":1,"state":"ready","displayName":"","reason":"","parentKind":"","labels":{},"policy":"open","nat":false,"encrypted":false,"clusterEndpoints":null,"driver":"ipvland"}"""
+        """{"id":"cc","name":"web_net","mode":"l3s","parent":"eth0","subnets":["10.2.0.0/16"],"endpoints":1,"state":"ready","displayName":"","reason":"","parentKind":"","labels":{},"policy":"open","nat":false,"encrypted":false,"clusterEndpoints":null,"usage":null,"driver":"ipvland"}"""
     )]
     [InlineData(
         "network ls --format 'table {{.ID}}\\t{{.Name}}: {{.Mode}}\\t{{.ParentKind}}'",

@@ -143,8 +143,6 @@ internal sealed class OwnEndpointFeed(HostId self, string bootId)
             .From(self, endpoint, bootId)
             .WithServices(endpoint, _networks.GetValueOrDefault(endpoint.Network)?.Spec, address =>
                 _ready.Contains((endpoint.Endpoint, address))
-            ) with
-        {
-            Ports = [.. endpoint.Spec.Published?.All.Take(DirectoryEntry.MaxPorts).Select(p => p.ToString()) ?? []],
-        };
+            )
+            .WithPorts(endpoint);
 }
