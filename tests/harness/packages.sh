@@ -59,7 +59,8 @@ install_debian_packages() {
   ! selected kubernetes || optional+=(containerd:containerd runc:runc openssl:openssl curl:curl
     containernetworking-plugins:/usr/lib/cni/loopback)
   ! selected web ||
-    optional+=(chromium:/usr/bin/chromium fonts-dejavu-core:/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf)
+    optional+=(chromium:/usr/bin/chromium fonts-dejavu-core:/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf
+      iproute2:ip nftables:/usr/sbin/nft)
   ! selected nat || optional+=(podman:podman crun:crun bind9-dnsutils:/usr/bin/dig dnsmasq-base:/usr/sbin/dnsmasq)
   ! selected traffic || optional+=("${firewalls[@]}")
   ! selected lab traffic || optional+=(busybox-static:/usr/bin/busybox)

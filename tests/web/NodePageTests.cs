@@ -1,7 +1,6 @@
 using System.Net;
 using IpvlanActors.Daemon;
 using IpvlanActors.Daemon.Journal;
-using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Web.Support;
 using Microsoft.Playwright;
@@ -28,87 +27,60 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     }
 
     [BrowserFact]
-    public async Task Page_shows_new_networks_and_endpoints_without_a_reload()
+    public async Task Container_in_two_networks_has_one_row()
     {
+        await _node.Create("front", "10.1.0.0/24", L3);
+        await _node.Create("back", "10.2.0.0/24", L3);
         var page = await browser.Open(_listener.Link);
-        await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("0");
-        await Expect(page.Locator("#first-network")).ToBeVisibleAsync();
-        await Expect(page.Locator("#no-networks")).ToBeHiddenAsync();
+        await Expect(page.Locator("#first-steps")).ToContainTextAsync("endpoint join");
+        var sandbox = _host.Container("c1");
 
-        await _node.Create("web", "10.1.0.0/24", L3);
-        var endpoint = await _node.Join("web", _host.Container("c1"));
+        await _node.Join("front", sandbox, "c1", "10.1.0.5");
+        await _node.AssertSuccess<EndpointReply>(
+            TestNode.BuildJoin("back", sandbox, "c1", "10.2.0.5") with
+            {
+                Interface = "eth1",
+            }
+        );
 
-        await Expect(page.Locator("#networks h3")).ToContainTextAsync("web");
-        await Expect(page.Locator("#reach [role=columnheader]").Nth(2)).ToHaveTextAsync("web");
-        await Expect(page.Locator("#list [role=row]").Last)
-            .ToContainTextAsync(endpoint.Addresses[0].Address.ToString());
-        await page.ClickAsync("#tab-changes");
-        await Expect(page.Locator("#list")).ToContainTextAsync("endpoint c1");
-        await Expect(page.Locator("#first-network")).ToBeHiddenAsync();
+        await Expect(page.Locator("#containers .row")).ToContainTextAsync(["10.2.0.5back10.1.0.5front"]);
     }
 
     [BrowserFact]
-    public async Task Search_finds_an_ID_only_by_its_start()
+    public async Task Search_finds_an_ID_only_by_its_start_and_digits_anywhere_in_a_name()
     {
         await _node.Create("lan", "10.1.0.0/24", L3);
-        var id = (await _node.Join("lan", _host.Container("c1"))).Network.Value;
+        var id = (await _node.Join("lan", _host.Container("job-202701081200"))).Endpoint.Value;
         var page = await browser.Open(_listener.Link);
-
-        await page.FillAsync("#search", id[6..16]);
-        await Expect(page.Locator("#no-networks")).ToBeVisibleAsync();
-        await page.FillAsync("#search", id[..6]);
-        await Expect(page.Locator("#networks h3")).ToContainTextAsync("lan");
+        foreach (var (text, count) in new[] { (id[6..16], 0), (id[..6], 1), ("nothing", 0), ("0108", 1) })
+        {
+            await page.FillAsync("#search", text);
+            await Expect(page.Locator("#containers .row")).ToHaveCountAsync(count);
+        }
     }
 
     [BrowserFact]
-    public async Task Policy_tabs_list_the_rules_and_the_denials()
+    public async Task Time_in_the_future_is_explained()
     {
-        await _node.Create("shop", "10.1.0.0/24", [.. L3, ("policy", "closed")]);
-        var address = (await _node.Join("shop", _host.Container("db"))).Addresses[0].Address;
-        await _node.AssertSuccess<Domain.Listings.RuleChanges>(
-            new ChangePolicyCommand([new("any", "shop/db", ["443"])], [])
-        );
-        _host.Filters.Denials = [new(address.Offset(9), address, new(6, 22, 22), IsAudit: false, 3, TimeSpan.Zero)];
         var page = await browser.Open(_listener.Link);
 
-        await page.ClickAsync("#tab-rules");
-        await Expect(page.Locator("#list [role=row]").Last).ToContainTextAsync("443/tcp");
-        await page.ClickAsync("#tab-denials");
-        await Expect(page.Locator("#list [role=row]").Last).ToContainTextAsync("shop/db22/tcpdenied");
+        await page.FillAsync("#past-time", "2999-01-01T12:00");
+
+        await Expect(page.Locator("#list")).ToContainTextAsync("Specify a past time.");
     }
 
     [BrowserFact]
-    public async Task Time_control_lists_a_removed_endpoint_and_explains_an_invalid_time()
+    public async Task Failed_request_is_not_shown_as_an_empty_journal()
     {
         await _node.Create("web", "10.1.0.0/24", L3);
-        var endpoint = await _node.Join("web", _host.Container("c1"));
-        var then = DateTime.Now.AddSeconds(1);
-        await Eventually.True(() => DateTime.Now > then, "the chosen second has begun");
-        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("c1"));
-
-        // The test node has no cluster that would name the registry's host.
-        _node.Context.ReadModels.Writers.Cluster.Current = new(
-            [new(_node.Context.Host, "h1:1", "Up", true, true, true)],
-            "h1:1"
-        );
+        await _node.Join("web", _host.Container("c1"));
         var page = await browser.Open(_listener.Link);
+        await page.RouteAsync("**/v1/journal/**", route => route.AbortAsync());
 
-        await Choose(then);
-        await Expect(page.Locator("#past-networks [role=row]").Last).ToHaveTextAsync("webl310.1.0.0/241");
-        await Expect(page.Locator("#past-endpoints [role=row]").Last)
-            .ToHaveTextAsync($"c1h1web{endpoint.Addresses[0]}joinedremoved");
-        await Expect(page.Locator("#past-note")).ToBeEmptyAsync();
-        await page.ScreenshotAsync(
-            new() { Path = Path.Combine(Browser.ScreenshotDirectory, "past.png"), FullPage = true }
-        );
-        await page.FillAsync("#search", "other");
-        await Expect(page.Locator("#past-endpoints")).ToBeHiddenAsync();
-        await Choose(then.AddDays(1));
-        await Expect(page.Locator("#past-note")).ToContainTextAsync("Specify a past time.");
-        await Expect(page.Locator("#past")).ToBeHiddenAsync();
+        await page.ClickAsync("#containers .name > a");
+        await page.ClickAsync("#journal-box summary");
 
-        // The browser rejects a value that ends in zero seconds unless they are omitted.
-        Task Choose(DateTime time) => page.FillAsync("#past-time", $"{time:s}"[..(time.Second == 0 ? 16 : 19)]);
+        await Expect(page.Locator("#journal")).ToContainTextAsync("Failed to load the journal.");
     }
 
     [BrowserFact]
@@ -117,11 +89,11 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         var create = TestNode.BuildCreate("web", "10.1.0.0/16", L3);
         var request = create.Request with { Ranges = ["10.1.0.0/29"], AuxAddresses = [new("nas", "10.1.0.7")] };
         await _node.AssertSuccess<NetworkReply>(create with { Request = request });
-        var page = await browser.Open(_listener.Link);
+        var page = await browser.Open(new(_listener.Link, "#tab=networks"));
         foreach (var name in new[] { "c1", "c2", "c3", "c4" })
             await _node.Join("web", _host.Container(name));
 
-        await Expect(page.Locator(".usage")).ToHaveTextAsync("4 of 5 addresses of 10.1.0.0/29 in use (80 %)");
+        await Expect(page.Locator(".subnet .small")).ToHaveTextAsync("4 of 5 addresses in use (10.1.0.0/29)");
     }
 
     [BrowserFact]
@@ -130,17 +102,18 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         await _node.Create("web", "10.1.0.0/24", L3);
         await _node.Join("web", _host.Container("c1"));
         var page = await browser.Open(_listener.Link);
-        await page.Locator("#list [role=rowheader]").First.ClickAsync();
+        await page.ClickAsync("#containers .name > a");
+        await page.ClickAsync("#journal-box summary");
 
-        await Expect(page.Locator("#detail-title")).ToHaveTextAsync("c1");
+        await Expect(page.Locator("#detail h2")).ToHaveTextAsync("c1");
         await Expect(page.Locator("#at-what")).ToContainTextAsync("After event 2 of 2: EndpointJoined");
         await Expect(page.Locator(".state .is-changed", new() { HasTextString = "/run/netns/c1" })).ToHaveCountAsync(1);
         await page.GetByLabel("Previous event").ClickAsync();
         await Expect(page.Locator("#at-what")).ToContainTextAsync("After event 1 of 2: EndpointCreated");
-        await Expect(page.Locator(".state", new() { HasTextString = "/run/netns/c1" })).ToHaveCountAsync(0);
+        await Expect(page.Locator("table.state", new() { HasTextString = "/run/netns/c1" })).ToHaveCountAsync(0);
         await page.Locator("#at").PressAsync("Home");
         await Expect(page.Locator("#at-what")).ToContainTextAsync("initial state");
-        await page.ScreenshotAsync(new() { Path = Path.Combine(Browser.ScreenshotDirectory, "journal.png") });
+        await Browser.Screenshot(page, "journal");
     }
 
     [BrowserFact]
@@ -148,8 +121,9 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     {
         await _node.Create("web", "10.1.0.0/24", L3);
         await _node.Join("web", _host.Container("c1"));
-        var page = await browser.Open(_listener.Link);
-        await page.Locator("#networks h3").GetByText("web").ClickAsync();
+        var page = await browser.Open(new(_listener.Link, "#tab=networks"));
+        await page.ClickAsync("#networks .name > a");
+        await page.ClickAsync("#journal-box summary");
         await page.Locator(".chip", new() { HasTextString = "on this host" }).ClickAsync();
         await Expect(page.Locator("#at-what")).ToContainTextAsync("AddressAllocated");
 
@@ -170,16 +144,16 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         await _node.Create("web", "10.1.0.0/24", L3);
         await _node.Join("web", _host.Container("c1"));
         var page = await browser.Open(_listener.Link);
-        await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("1");
+        await Expect(page.Locator("#containers .row")).ToHaveCountAsync(1);
 
         await _listener.Close();
         await Expect(page.Locator("#connection")).ToContainTextAsync("disconnected since");
-        await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("1");
+        await Expect(page.Locator("#containers .row")).ToHaveCountAsync(1);
         await Start();
         await _node.Join("web", _host.Container("c2"));
 
         await Expect(page.Locator("#connection")).ToHaveTextAsync("live");
-        await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("2");
+        await Expect(page.Locator("#containers .row")).ToHaveCountAsync(2);
     }
 
     [BrowserFact]
@@ -192,12 +166,12 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         await Start();
 
         await page.ReloadAsync();
-        await Expect(page.Locator("#locked")).ToBeVisibleAsync();
-        await Expect(page.Locator("#locked code")).ToHaveTextAsync("ipvlanctl page");
+        await Expect(page.Locator("#lost")).ToBeVisibleAsync();
+        await Expect(page.Locator("#lost code")).ToHaveTextAsync("ipvlanctl page");
         await page.GotoAsync(_listener.Link.ToString());
 
         await Expect(page.Locator("#connection")).ToHaveTextAsync("live");
-        await Expect(page.Locator("#locked")).ToBeHiddenAsync();
+        await Expect(page.Locator("#lost")).ToBeHiddenAsync();
     }
 
     [BrowserFact]
@@ -207,7 +181,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         var requestedUrls = new List<string>();
         page.Request += (_, request) => requestedUrls.Add(request.Url);
         await page.ReloadAsync();
-        await page.WaitForSelectorAsync("body.is-drawn");
+        await page.WaitForSelectorAsync("#headline:not(:empty)");
         Assert.True(requestedUrls.Count > 10);
         Assert.All(requestedUrls, url =>
             Assert.StartsWith(_listener.Address.ToString(), url, StringComparison.Ordinal)
@@ -230,7 +204,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     }
 
     /// <summary>
-    /// Tests the DOM functions <c>el</c> and <c>setText</c>, through which the page displays all text.
+    /// Tests the DOM functions <c>el</c> and <c>patch</c>, through which the page displays all text.
     /// </summary>
     [BrowserFact]
     public async Task Bidirectional_control_characters_are_replaced_in_displayed_text()
@@ -239,9 +213,9 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         var html = await page.EvaluateAsync<string>(
             """
             async () => {
-              const { el, setText } = await import('/page/dom.js');
+              const { el, patch } = await import('/page/dom.js');
               const [made, set] = [el('p', { title: 'a\u202Eb' }, 'c\u2066d'), el('p')];
-              setText(set, 'e\u202Df');
+              patch(set, 'e\u202Df');
               return made.outerHTML + set.outerHTML;
             }
             """

@@ -4,7 +4,6 @@ using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Web.Support;
-using Microsoft.Playwright;
 using Xunit;
 using static Microsoft.Playwright.Assertions;
 
@@ -50,61 +49,58 @@ public sealed class PolicyPageTests(Browser browser) : IAsyncLifetime
     }
 
     [BrowserFact]
-    public async Task Map_shows_a_denied_connection_as_allowed_after_the_suggested_rule_is_added()
+    public async Task Map_draws_denied_connections_and_leads_to_the_rule_that_allows_one()
     {
         var page = await browser.Open(_listener.Link, bypassCsp: true);
-        await Expect(page.Locator(".card:has(.is-protected) h3")).ToHaveTextAsync(["shop l3 on eth0 closed"]);
-        await page.ClickAsync("#tab-connections");
-        await Expect(page.Locator(".connections .is-allowed")).ToHaveCountAsync(3);
-        await Expect(page.Locator(".connections .is-denied")).ToHaveCountAsync(2);
-        await page.Locator("#connections > div")
+        await Expect(page.Locator(".map .is-denied")).ToHaveCountAsync(2);
+        await page.SetViewportSizeAsync(760, 900);
+        await page.Locator("#map > div:has(.maps)")
             .ScreenshotAsync(new() { Path = Path.Combine(Browser.ScreenshotDirectory, "connections.png") });
         Assert.Empty((await page.Locator("#connections").RunAxe()).Violations.Select(v => v.Help));
 
-        var command = await page.Locator(".remedies code", new() { HasTextString = "cache" }).TextContentAsync();
-        Assert.Equal("ipvlanctl policy allow shop/web shop/cache 6379/tcp", command);
+        await page.GetByText("Suggested rules").ClickAsync();
+        var denial = page.Locator("#denials .row", new() { HasTextString = "cache" });
+        await Expect(denial.Locator(".command")).ToHaveTextAsync("ipvlanctl policy allow shop/web shop/cache 6379/tcp");
+        await Expect(page.Locator("#rules .row")).ToHaveCountAsync(3);
+        await page.SetViewportSizeAsync(360, 740);
+        await Browser.Screenshot(page, "policy");
+        await Browser.AssertNothingIsClipped(page);
         await Allow(new("shop/web", "shop/cache", ["6379/tcp"]));
 
-        await Expect(page.Locator(".connections .is-allowed")).ToHaveCountAsync(4);
-        await Expect(page.Locator(".connections .is-denied")).ToHaveCountAsync(1);
+        await Expect(denial).ToContainTextAsync("allowed by now");
+        await Expect(page.Locator("#rules .row")).ToHaveCountAsync(4);
     }
 
     [BrowserFact]
-    public async Task Map_draws_sixty_connections_with_denials_first_and_the_search_selects_others()
+    public async Task Map_draws_sixty_connections_and_the_search_selects_others()
     {
-        var rules = Enumerable
-            .Range(0, 60)
-            .Select(n => new Domain.Policy.RuleRequest($"shop/job{n}", "shop/db", ["80"]));
-        await _node.AssertSuccess<RuleChanges>(new ChangePolicyCommand([.. rules], []));
+        var denial = _host.Filters.Denials[0];
+        _host.Filters.Denials =
+        [
+            .. Enumerable.Range(1000, 65).Select(port => denial with { Port = new(6, (ushort)port, (ushort)port) }),
+        ];
         var page = await browser.Open(_listener.Link);
-        await page.ClickAsync("#tab-connections");
+        await Expect(page.Locator(".map .flow")).ToHaveCountAsync(60);
+        await Expect(page.Locator("#map")).ToContainTextAsync("5 more are not drawn");
 
-        await Expect(page.Locator(".connections .is-denied")).ToHaveCountAsync(2);
-        await Expect(page.Locator(".connections .is-allowed")).ToHaveCountAsync(58);
-        await Expect(page.Locator("#connections .note")).ToContainTextAsync("5 more are not drawn");
+        await page.FillAsync("#search", "1064");
 
-        await page.FillAsync("#search", "shop/job");
-        await Expect(page.Locator(".connections .is-allowed")).ToHaveCountAsync(60);
+        await Expect(page.Locator(".map .flow")).ToHaveCountAsync(1);
     }
 
     [BrowserFact]
-    public async Task Phone_shows_addresses_and_states_in_full_without_scrolling_sideways()
+    public async Task Flows_are_not_requested_while_the_map_is_not_shown()
     {
-        var page = await browser.Open(_listener.Link);
-        await page.SetViewportSizeAsync(360, 740);
-        await Expect(page.Locator("#list.is-stacked .grid-row")).ToHaveCountAsync(4);
-        foreach (var tab in (string[])["endpoints", "blocks", "denials", "connections"])
-        {
-            await page.ClickAsync($"#tab-{tab}");
-            await Expect(page.Locator("#list .grid-row, .connections .end").First).ToBeVisibleAsync();
-            await Screenshot(page, $"phone-{tab}.png");
-            Assert.Empty(await Browser.FindClippedTexts(page, "#list .grid-row .cell-text, .end span, .remedies code"));
-            Assert.Equal(360, await page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
-        }
-    }
+        var page = await browser.Open(new(_listener.Link, "#tab=networks"));
+        await Expect(page.Locator("#networks .badge")).ToHaveTextAsync(["closed"]);
+        const string Count = "performance.getEntriesByName(`${location.origin}/v1/flows`).length";
+        Assert.Equal(0, await page.EvaluateAsync<int>(Count));
 
-    private static Task<byte[]> Screenshot(IPage page, string name) =>
-        page.ScreenshotAsync(new() { Path = Path.Combine(Browser.ScreenshotDirectory, name), FullPage = true });
+        await page.Locator("#tabs").GetByText("Overview").ClickAsync();
+
+        await Expect(page.Locator(".map").First).ToBeVisibleAsync();
+        Assert.NotEqual(0, await page.EvaluateAsync<int>(Count));
+    }
 
     private Task<RuleChanges> Allow(Domain.Policy.RuleRequest rule) =>
         _node.AssertSuccess<RuleChanges>(new ChangePolicyCommand([rule], []));

@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Policy;
 namespace IpvlanActors.Runtime.Policy;
 
 /// <summary>Converts stored rules to the rows of their listing.</summary>
-internal static class RuleListBuilder
+public static class RuleListBuilder
 {
     /// <param name="notes">Finds the notes, or null to omit them.</param>
     public static IEnumerable<RuleDetail> Describe(IEnumerable<string> rules, RuleNotes? notes) =>

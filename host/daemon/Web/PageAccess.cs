@@ -11,7 +11,7 @@ namespace IpvlanActors.Daemon.Web;
 /// </summary>
 internal static class PageAccess
 {
-    /// <summary>A browser cannot add a header to an event stream, so the key is also accepted in the query.</summary>
+    /// <summary>The link has the key in its query. The page then sends it as a bearer token.</summary>
     private const string KeyParameter = "key";
 
     public static string CreateKey() => RandomNumberGenerator.GetHexString(32, lowercase: true);

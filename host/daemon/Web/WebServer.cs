@@ -3,6 +3,7 @@ using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Daemon.Telemetry;
+using IpvlanActors.Daemon.Web.Views;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
@@ -57,6 +58,7 @@ internal static class WebServer
         app.UseMiddleware<QueryLimits>(TimeProvider.System);
         app.Use(RouteValues.DecodeSlashes);
         ApiServer.Map(app, daemon, isPublic: true);
+        PageApi.Map(app, daemon);
         HealthProbes.Map(app, daemon);
         return app;
     }

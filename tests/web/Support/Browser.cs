@@ -5,7 +5,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Web.Support;
 
-/// <summary>A Debian Chromium instance shared by all tests. Each page gets its own browser context.</summary>
+/// <summary>A Debian Chromium instance shared by all tests. Each test gets its own browser context.</summary>
 public sealed class Browser : IAsyncLifetime
 {
     private const string Program = "/usr/bin/chromium";
@@ -45,6 +45,9 @@ public sealed class Browser : IAsyncLifetime
     /// </param>
     public async Task<IPage> Open(Uri address, ColorScheme scheme = ColorScheme.Light, bool bypassCsp = false)
     {
+        // An open page keeps polling, which would slow down the later tests.
+        foreach (var earlier in _browser.Contexts)
+            await earlier.CloseAsync();
         var context = await _browser.NewContextAsync(
             new()
             {
@@ -59,22 +62,28 @@ public sealed class Browser : IAsyncLifetime
         var page = await context.NewPageAsync();
         page.PageError += (_, error) => Console.Out.WriteLine($"  page error: {error}");
         await page.GotoAsync(address.ToString());
-        await page.WaitForSelectorAsync("body.is-drawn");
+        await page.WaitForSelectorAsync("#headline:not(:empty)");
         return page;
     }
 
-    /// <summary>Returns the visible texts that are truncated, or that extend beyond their row or the window.</summary>
-    public static Task<string[]> FindClippedTexts(IPage page, string selector) =>
-        page.EvalOnSelectorAllAsync<string[]>(
-            selector,
-            """
-            (elements) => elements.filter((element) => {
-              const own = element.getBoundingClientRect();
-              const row = element.closest('.grid-row, .end, li').getBoundingClientRect();
-              return own.width > 0 && (element.scrollWidth > Math.ceil(own.width) + 1 || own.right > innerWidth
-                || own.top < row.top || own.bottom > row.bottom);
-            }).map((element) => element.textContent)
-            """
+    /// <summary>Saves the whole page for review, or only the window while it shows details.</summary>
+    public static async Task Screenshot(IPage page, string name)
+    {
+        var isFullPage = await page.Locator("#detail").IsHiddenAsync();
+        if (isFullPage)
+            await page.EvaluateAsync("scrollTo(0, 0)");
+        await page.ScreenshotAsync(
+            new() { Path = Path.Combine(ScreenshotDirectory, $"{name}.png"), FullPage = isFullPage }
+        );
+    }
+
+    /// <summary>Asserts that the page does not scroll sideways, and that no text extends beyond its box.</summary>
+    public static async Task AssertNothingIsClipped(IPage page) =>
+        Assert.Empty(
+            await page.EvalOnSelectorAllAsync<string[]>(
+                "html, .list, .row > *, .end, .command",
+                "(all) => all.filter((e) => e.scrollWidth > e.clientWidth + 1).map((e) => e.textContent)"
+            )
         );
 
     private static string FindRepositoryRoot()

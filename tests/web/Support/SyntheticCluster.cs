@@ -3,7 +3,6 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
 using IpvlanActors.Daemon;
-using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
@@ -16,7 +15,6 @@ using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.State;
-using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
@@ -24,13 +22,14 @@ namespace IpvlanActors.Tests.Web.Support;
 
 /// <summary>
 /// Serves synthetic read models through the real web server. The cluster is large by default and a few of its hosts
-/// have failures. The local host is h1.
+/// have failures. The local host is h1, and it refuses every command.
 /// </summary>
 public sealed class SyntheticCluster : IAsyncLifetime
 {
     public const int Hosts = 200;
     public const int Endpoints = 5000;
     public const string XssPayload = "<img src=x onerror=alert(1)><script>alert(2)</script>";
+    public const string RefusalText = "this host is synthetic.";
     private const int MaxSmallClusterHosts = 25;
     private const int BlockLength = 26;
     private static readonly string[] Subnets =
@@ -71,7 +70,7 @@ public sealed class SyntheticCluster : IAsyncLifetime
         );
         Populate(_context.ReadModels, hosts);
         foreach (var host in Enumerable.Range(2, hosts - 1))
-            SetContainers(host);
+            SetContainers(host, []);
     }
 
     public Uri Address => _listener.Address;
@@ -82,9 +81,7 @@ public sealed class SyntheticCluster : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        Func<IHistory> history = () => new HostHistory(Path.Combine(_folder, "journal.db"));
-        var watch = _system.ActorOf(Props.Create<WatchActor>(_context, history), "watch");
-        await _listener.Open(new Node(_system, _context, watch, 1), _folder);
+        await _listener.Open(new Node(_system, _context, _system.ActorOf<RefusingActor>(), 1), _folder);
     }
 
     public async Task DisposeAsync()
@@ -105,6 +102,14 @@ public sealed class SyntheticCluster : IAsyncLifetime
     public void Disconnect(string problem) =>
         ReadModels.Writers.Cluster.Current = ClusterReadModel.Empty with { Problem = problem };
 
+    /// <summary>Removes the routes to all other hosts, as in a cluster that has only L2 networks.</summary>
+    public void RemoveRoutes() =>
+        ReadModels.Writers.Routes.Current = new(
+            ReadModels.Routes.Current.Peers.Clear(),
+            [],
+            ImmutableSortedDictionary<string, long>.Empty
+        );
+
     public void Rename(int host, string name)
     {
         var catalogue = ReadModels.Catalogue.Current;
@@ -114,8 +119,8 @@ public sealed class SyntheticCluster : IAsyncLifetime
         };
     }
 
-    /// <summary>Publishes another host's Docker containers in the first network, replacing its earlier ones.</summary>
-    public void SetContainers(int host, params string[] names)
+    /// <summary>Publishes another host's containers in the first network, replacing its earlier ones.</summary>
+    public void SetContainers(int host, EndpointNames[] names)
     {
         var entries = names.Select(
             (name, n) =>
@@ -124,12 +129,7 @@ public sealed class SyntheticCluster : IAsyncLifetime
                     EndpointId.From(new Guid(n + 1, (short)host, 4, new byte[8])),
                     GetNetworkId(0),
                     Invariant($"c09e4c92{host:x2}{n:x2}"),
-                    new()
-                    {
-                        Runtime = EndpointNames.Docker,
-                        Container = name,
-                        Aliases = [$"{name}-alias"],
-                    },
+                    name,
                     [new(GetBlock(0, host).First.Offset((ulong)n + 2), BlockLength)],
                     IsJoined: true
                 )
@@ -307,4 +307,10 @@ public sealed class SyntheticCluster : IAsyncLifetime
             : new(GetNetworkId(network), Route.ToPeer(GetBlock(network, host), GetNextHop(host), Eth0), null);
 
     private static string Invariant(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+
+    private sealed class RefusingActor : UntypedActor
+    {
+        protected override void OnReceive(object message) =>
+            Sender.Tell(new Refusal(RefusalCodes.NotReady, RefusalText));
+    }
 }

@@ -1,69 +1,104 @@
-// What comes from the API becomes text nodes and attributes here, and never markup.
+// Builds the page's elements. Data becomes text nodes and attributes here, and never markup.
 
-/** Characters that somebody may have typed into a name to turn the direction in which the rest of a line is read. */
-const COMMANDS = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u206f]/g;
+/** @import { Child } from './types.js' */
 
-/** As in lists of ipvlanctl and in the log. */
-export const printable = (text) => text.replace(COMMANDS, '?');
+/** Control characters, with which a name could reverse the direction of the rest of its line. */
+const CONTROLS = /[^\P{Cc}\t\n]|[\p{Bidi_Control}\u2028\u2029\u206a-\u206f]/gu;
+
+const SVG_TAGS = ['svg', 'path'];
 
 /**
- * An element. `properties`: `class`, `on` (event names to functions), everything else an attribute (null, false: none;
- * true: empty). Children are elements or texts; null is left out.
+ * Replaces control characters, as ipvlanctl's tables do.
+ * @param {string} text
+ */
+const printable = (text) => text.replace(CONTROLS, '?');
+
+/**
+ * Flattens the children, and omits those that are null, undefined or false.
+ * @param {Child} child
+ * @returns {Node[]}
+ */
+function toNodes(child) {
+  if (Array.isArray(child)) return child.flatMap(toNodes);
+  if (child === null || child === undefined || child === false) return [];
+  return [child instanceof Node ? child : new Text(printable(String(child)))];
+}
+
+/**
+ * Creates an element.
+ * @param {string} tag
+ * @param {Record<string, unknown>} [properties] The attributes, and under `on` the event listeners by name. An attribute
+ *   that is null, undefined or false is omitted.
+ * @param {Child[]} children
+ * @returns {Element}
  */
 export function el(tag, properties = {}, ...children) {
-  const element = document.createElement(tag);
+  const element = SVG_TAGS.includes(tag)
+    ? document.createElementNS('http://www.w3.org/2000/svg', tag)
+    : document.createElement(tag);
   for (const [name, value] of Object.entries(properties)) {
     if (name === 'on') {
-      for (const [event, listener] of Object.entries(value)) element.addEventListener(event, listener);
+      for (const [event, listener] of Object.entries(value ?? {})) element.addEventListener(event, listener);
     } else if (value !== null && value !== undefined && value !== false) {
       element.setAttribute(name, value === true ? '' : printable(String(value)));
     }
   }
-  element.append(...children.flat().filter((c) => c !== null && c !== undefined).map((c) => (c instanceof Node ? c : printable(String(c)))));
+  element.append(...toNodes(children));
   return element;
 }
 
-export const byId = (id) => document.getElementById(id);
-
-export function setText(element, text) {
-  const shown = printable(String(text ?? ''));
-  if (element.textContent !== shown) element.textContent = shown;
+/**
+ * Gives an element new content, but changes only the nodes that differ. The focus, the selection, the scroll position
+ * and open `details` therefore survive an update. Listeners are not transferred.
+ * @param {Element} parent
+ * @param {Child} content
+ */
+export function patch(parent, content) {
+  const nodes = toNodes(content);
+  const existing = [...parent.childNodes];
+  for (const [index, next] of nodes.entries()) {
+    const current = existing[index];
+    if (!current) {
+      parent.append(next);
+    } else if (current instanceof Element && next instanceof Element && current.tagName === next.tagName) {
+      if (!current.isEqualNode(next)) update(current, next);
+    } else if (!current.isEqualNode(next)) {
+      current.replaceWith(next);
+    }
+  }
+  for (const surplus of existing.slice(nodes.length)) surplus.remove();
 }
 
-/** The sign of a level of reach (see reach.js): a shape as well as a colour. */
-export const sign = (level) => el('i', { class: `sign sign-${level}`, 'aria-hidden': 'true' });
+/**
+ * @param {Element} current
+ * @param {Element} next
+ */
+function update(current, next) {
+  for (const name of current.getAttributeNames()) {
+    if (name !== 'open' && !next.hasAttribute(name)) current.removeAttribute(name);
+  }
+  for (const { name, value } of next.attributes) {
+    if (current.getAttribute(name) !== value) current.setAttribute(name, value);
+  }
+  patch(current, [...next.childNodes]);
+}
 
-/** Names and values, as a list of terms; empty values are left out. */
-export const facts = (pairs) =>
-  el('dl', { class: 'facts' }, pairs.filter(([, value]) => value !== '' && value !== null && value !== undefined)
-    .map(([name, value]) => el('div', {}, el('dt', {}, name), el('dd', {}, value))));
+/** @param {string} id */
+export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
-/** Once per frame, however often it is asked for. */
-export function batched(draw) {
-  let waits = false;
+/**
+ * Returns a function that calls `action` once in the next frame, however often it is called.
+ * @param {() => void} action
+ * @returns {() => void}
+ */
+export function batched(action) {
+  let isPending = false;
   return () => {
-    if (waits) return;
-    waits = true;
+    if (isPending) return;
+    isPending = true;
     requestAnimationFrame(() => {
-      waits = false;
-      draw();
+      isPending = false;
+      action();
     });
   };
-}
-
-/** Order as people count: h2 before h10. */
-export function natural(a, b) {
-  const [x, y] = [sortKey(a), sortKey(b)];
-  return x < y ? -1 : x > y ? 1 : 0;
-}
-
-const keys = new Map();
-
-function sortKey(text) {
-  let key = keys.get(text);
-  if (key === undefined) {
-    if (keys.size > 50_000) keys.clear();
-    keys.set(text, (key = text.toLowerCase().replace(/\d+/g, (digits) => digits.padStart(12, '0'))));
-  }
-  return key;
 }

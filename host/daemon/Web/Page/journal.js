@@ -1,11 +1,12 @@
 // The journal of one thing, and a way back in time: its state as at any of its events, and what that event changed.
 
 import { get } from './api.js';
-import { batched, el, setText } from './dom.js';
+import { batched, el, patch } from './dom.js';
 
 const PAGE = 200;
 const MAX_VALUES = 2000;
 const SOON_MS = 400;
+const FAILED = 'Failed to load the journal.';
 
 export class Journal {
   #ids = [];
@@ -17,7 +18,6 @@ export class Journal {
   #timer = 0;
 
   constructor(root) {
-    this.root = root;
     this.choice = el('div', { class: 'chips' });
     this.note = el('p', { class: 'dim' });
     this.slider = el('input', { type: 'range', min: 0, id: 'at', 'aria-describedby': 'at-what', on: { input: batched(() => this.go(Number(this.slider.value))) } });
@@ -32,12 +32,11 @@ export class Journal {
       this.what, this.where,
       el('table', { class: 'state' }, el('caption', {}, 'State after this event, with changes marked'), el('thead', {}, el('tr', {}, el('th', { scope: 'col' }, 'Field'), el('th', { scope: 'col' }, 'Value'), el('th', { scope: 'col' }, 'Before'))), this.state),
       el('h3', {}, 'Events'), this.events);
-    root.append(el('h3', {}, 'Journal'), this.choice, this.note, this.travel);
+    root.append(this.choice, this.note, this.travel);
   }
 
-  /** @param ids persistence ids; those are shown that this host's journal has. @param elsewhere whose journal it would be in. */
-  show(ids, elsewhere) {
-    this.root.hidden = ids.length === 0 && !elsewhere;
+  /** @param ids persistence ids; those are shown that this host's journal has. */
+  show(ids) {
     if (ids.join() === this.#ids.join() && ids.length > 0) {
       if (this.#at === this.#last) this.#refreshSoon();
       return;
@@ -46,7 +45,7 @@ export class Journal {
     this.#id = null;
     this.travel.hidden = true;
     this.choice.replaceChildren();
-    setText(this.note, elsewhere ? `These events are in the journal of ${elsewhere}. Open that host's page to see them.` : '');
+    patch(this.note, '');
     if (ids.length > 0) this.#find(ids);
   }
 
@@ -58,10 +57,14 @@ export class Journal {
     const [now, before, events] = await Promise.all([
       this.#get(`/state?at=${this.#at}`), this.#at > this.#first ? this.#get(`/state?at=${this.#at - 1}`) : null, this.#get(`?from=${Math.max(1, this.#at - PAGE / 2)}&limit=${PAGE}`)]);
     const range = now ?? (await this.#get('/state'));
-    if (turn !== this.#asked || !range) return; // a later question is on its way
+    if (turn !== this.#asked) return; // a later question is on its way
+    if (!range || [now, before, events].includes(undefined)) {
+      patch(this.note, FAILED);
+      return;
+    }
     this.#first = range.first;
     this.slider.min = range.first;
-    setText(this.note, range.first > 0 ? `Events before ${range.first} were deleted by journal compaction.` : '');
+    patch(this.note, range.first > 0 ? `Events before ${range.first} were deleted by journal compaction.` : '');
     if (!now) {
       this.#setLast(range.last);
       if (this.#at < range.first) await this.go(range.first);
@@ -74,10 +77,16 @@ export class Journal {
 
   async #find(ids) {
     const turn = ++this.#asked;
-    const found = (await Promise.all(ids.map(async (id) => ({ id, state: await ask(id, '/state') })))).filter((f) => f.state);
+    const replies = await Promise.all(ids.map(async (id) => ({ id, state: await ask(id, '/state') })));
+    const found = replies.filter((f) => f.state);
     if (turn !== this.#asked) return;
+    if (replies.some((f) => f.state === undefined)) {
+      patch(this.note, FAILED);
+      this.#ids = []; // The next call of show() retries.
+      return;
+    }
     if (found.length === 0) {
-      setText(this.note, 'This host\'s journal has no events for this item.');
+      patch(this.note, 'This host\'s journal has no events for this item.');
       return;
     }
     this.choice.replaceChildren(...found.map((f) => el('button', { type: 'button', class: 'chip', 'data-id': f.id, title: f.id, on: { click: () => this.#open(f.id, f.state.last) } }, nameOf(f.id))));
@@ -129,7 +138,7 @@ export class Journal {
 
   #drawEvents(events) {
     const current = events.find((e) => e.sequenceNr === this.#at);
-    setText(this.what, `After event ${this.#at} of ${this.#last}${current ? `: ${current.name}, ${when(current.at)} — ${current.text}` : this.#at === 0 ? ': initial state' : ''}`);
+    patch(this.what, `After event ${this.#at} of ${this.#last}${current ? `: ${current.name}, ${when(current.at)} — ${current.text}` : this.#at === 0 ? ': initial state' : ''}`);
     this.slider.setAttribute('aria-valuetext', `${this.#at} of ${this.#last}${current ? `, ${current.name}` : ''}`);
     this.events.replaceChildren(...events.toReversed().map((e) => el('li', {},
       el('button', { type: 'button', 'aria-current': e.sequenceNr === this.#at ? 'step' : null, on: { click: () => this.go(e.sequenceNr) } },
@@ -148,13 +157,13 @@ const breakable = (path) => path.split(/(?<=\.)/).flatMap((part) => [part, el('w
 
 const when = (at) => new Date(at).toISOString().replace('T', ' ');
 
-/** @returns null: there is no such thing in this host's journal, or the node does not answer. */
+/** @returns null if this host's journal has no such item, or undefined if the request failed. */
 async function ask(id, rest) {
   try {
     const answer = await get(`/v1/journal/${encodeURIComponent(id)}${rest}`);
-    return answer.ok ? await answer.json() : null;
+    return answer.ok ? await answer.json() : answer.status === 401 || answer.status >= 500 ? undefined : null;
   } catch {
-    return null;
+    return undefined;
   }
 }
 

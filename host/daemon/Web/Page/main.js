@@ -1,148 +1,188 @@
-// Puts the parts together: the stream fills the model, each frame draws what has changed, the address bar says what is open.
+// Connects the parts: the URL selects a view, the sources poll what that view needs, and each change redraws it.
 
-import { get } from './api.js';
-import { watchCertificates } from './certificates.js';
-import { batched, byId, el, printable, setText } from './dom.js';
-import { Detail } from './detail.js';
-import { NOT_LOADED, watchDirectory } from './directory.js';
-import { startTimeControl } from './history.js';
-import { Lists } from './lists.js';
-import { Model } from './model.js';
-import { Networks } from './networks.js';
-import { Picture } from './picture.js';
-import { searchFor } from './search.js';
-import { follow } from './stream.js';
+import { Source } from './api.js';
+import { drawConditions, drawLost, drawPast } from './banners.js';
+import { drawChanges } from './changes.js';
+import { drawConnections } from './connections.js';
+import { drawContainers } from './containers.js';
+import { drawDetail, getJournals } from './detail.js';
+import { batched, byId, el, patch } from './dom.js';
+import { drawHosts } from './hosts.js';
+import { Journal } from './journal.js';
+import { drawNetworks } from './networks.js';
+import { drawState, loaded, notes } from './parts.js';
+import { drawPolicy } from './policy.js';
+import { getSelection, toHref, toQuery } from './selection.js';
 import { startTheme } from './theme.js';
 
-const SAY_MS = 4000;
+/** @import { Selection } from './selection.js' */
+/** @import { Certificate, Child, Denials, Events, Flows, Traffic, View } from './types.js' */
 
-/** What the picture is made of. */
-const PICTURED = ['node', 'host', 'network', 'block', 'route'];
+const TABS = new Map([['', 'Overview'], ['networks', 'Networks'], ['policy', 'Policy'], ['changes', 'Changes']]);
+const TYPING_PAUSE_MS = 150;
 
-let model = new Model();
-let directory = null;
-let certificates = new Map();
-let search = null;
-let said = '';
-let dirty = new Set();
+const search = /** @type {HTMLInputElement} */ (byId('search'));
+const time = /** @type {HTMLInputElement} */ (byId('past-time'));
+const journalBox = /** @type {HTMLDetailsElement} */ (byId('journal-box'));
+const journal = new Journal(byId('journal'));
+const redraw = batched(draw);
 
-const open = (path) => { location.hash = `#/${encodeURI(path)}`; };
-const opened = () => decodeURI(location.hash.replace(/^#\/?/, ''));
-const close = () => {
-  const from = document.activeElement;
-  history.pushState(null, '', location.pathname);
-  detail.show('', model);
-  if (!from || from === document.body || byId('detail').contains(from)) byId('reach').focus();
-};
+/** A stopped process keeps its connections open, so only a request with a short timeout detects it. */
+const heartbeat = new Source(redraw, 2000, 5000);
+const view = /** @type {Source<View>} */ (new Source(redraw, 2000));
+const traffic = /** @type {Source<Traffic>} */ (new Source(redraw, 3000));
+const flows = /** @type {Source<Flows>} */ (new Source(redraw, 10_000));
+const denials = /** @type {Source<Denials>} */ (new Source(redraw, 5000));
+const changes = /** @type {Source<Events>} */ (new Source(redraw, 3000));
+const certificates = /** @type {Source<Certificate[]>} */ (new Source(redraw, 60_000));
 
-const picture = new Picture(open);
-const networks = new Networks(open);
-const lists = new Lists(open);
-const detail = new Detail(close);
-const filterPast = startTimeControl(byId('past-time'), byId('past-note'), byId('past'));
+let isMapVisible = false;
+let lostAt = '';
+let opened = '';
+let typing = 0;
 
-const draw = batched(() => {
-  performance.mark('draw');
-  const now = dirty;
-  dirty = new Set();
-  drawNode();
-  model.directory = directory ?? NOT_LOADED;
-  model.certificates = certificates;
-  const isPictured = PICTURED.some((kind) => now.has(kind));
-  if (isPictured) say(picture.draw(model, search));
-  if (isPictured || now.has('endpoint')) networks.draw(model, search, now.has('endpoint'));
-  lists.draw(model, search, now);
-  detail.show(opened(), model);
-  performance.measure('picture', 'draw');
-});
-const drawAll = () => {
-  dirty = new Set([...PICTURED, 'endpoint', 'change']);
-  draw();
-};
-picture.redraw = drawAll;
-lists.redraw = draw;
+/** @type {Element|null} The element that had the focus before the details opened. */
+let opener = null;
 
-function drawNode() {
-  const { node } = model;
-  document.title = node ? `${node.host}: ${node.state} – ipvland` : 'ipvland';
-  setText(byId('node'), node?.host ?? '');
-  byId('node-state').className = `badge is-${node?.state ?? 'unknown'}`;
-  setText(byId('node-state'), node?.state ?? '');
-  const errors = node?.problems ?? [];
-  const warnings = (node?.conditions ?? []).filter((c) => c.severity === 'warning').map((c) => `Warning: ${c.text}; ${c.advice}`);
-  const problems = [...errors, ...warnings];
-  const count = (n, noun) => (n === 0 ? [] : [`${n}${n === 100 ? ' or more' : ''} ${noun}${n === 1 ? '' : 's'}`]);
-  byId('problems').hidden = problems.length === 0;
-  byId('problems').classList.toggle('only-warnings', errors.length === 0);
-  setText(byId('problems-count'), [...count(errors.length, 'problem'), ...count(warnings.length, 'warning')].join(', '));
-  setText(byId('problems-first'), problems[0] ?? '');
-  const list = byId('problems-list');
-  if (list.children.length !== problems.length || problems.some((p, i) => list.children[i].textContent !== printable(p))) list.replaceChildren(...problems.map((p) => el('li', {}, p)));
+/** Polls only what is on the screen, because most sources query every host. */
+function poll() {
+  const selection = getSelection();
+  const { tab, at, open, limit } = selection;
+  const [isOverview, hasContainer] = [!at && !tab, !at && open.startsWith('container/')];
+
+  /** @type {[Source<unknown>, string, boolean][]} */
+  const sources = [
+    [heartbeat, '/v1/version', true],
+    [view, `/page/view?${toQuery(selection)}`, true],
+    [traffic, '/v1/traffic', isOverview || hasContainer],
+    [flows, '/v1/flows', (isOverview && isMapVisible) || hasContainer],
+    [denials, '/v1/policy/denials', !at && tab === 'policy'],
+    [changes, `/page/changes?${toQuery({ at, search: selection.search, limit })}`, tab === 'changes'],
+    [certificates, '/v1/cluster/certificates', isOverview || open.startsWith('host/')],
+  ];
+  for (const [source, path, isNeeded] of sources) source.follow(isNeeded && !document.hidden ? path : null);
 }
 
-/** To those who do not see the picture: its sentence, when it has changed, and not more often than can be listened to. */
-function say(text) {
-  if (text === said || model.node === null) return;
-  said = text;
-  clearTimeout(say.timer);
-  say.timer = setTimeout(() => setText(byId('live'), `${model.node?.state === 'ready' ? '' : `${model.node?.host} is ${model.node?.state}. `}${said}`), SAY_MS);
+function draw() {
+  const selection = getSelection();
+  const { value } = view;
+  drawHeader();
+  patch(byId('headline'), value?.headline);
+  patch(byId('tabs'), [...TABS].map(([tab, title]) =>
+    el('a', { href: toHref({ tab, limit: '' }), 'aria-current': tab === selection.tab && 'page' }, title)));
+  patch(byId('past'), selection.at && drawPast(value));
+  patch(byId('list'), loaded(view, 'the cluster', (shown) => [notes(shown.notes), drawTab(shown, selection)]));
+  const isOverview = value !== null && !value.at && !selection.at && !selection.tab;
+  byId('connections').hidden = !isOverview || value.firstSteps.length > 0;
+  byId('hosts').hidden = !isOverview;
+  if (isOverview) {
+    patch(byId('map'), loaded(flows, 'the connections', (report) => drawConnections(report, value, selection.search)));
+    patch(byId('host-list'), drawHosts(value, certificates));
+  }
+  const isCurrent = selection.open !== '' && value?.open === selection.open;
+  const journals = isCurrent ? getJournals(value) : [];
+  patch(byId('detail-body'), isCurrent
+    ? drawDetail(value, { traffic, flows, certificates })
+    : el('p', { class: 'dim' }, view.error ? `Failed to load the details: ${view.error}` : 'Loading the details.'));
+  journalBox.hidden = journals.length === 0;
+  journal.show(journalBox.open ? journals : []);
 }
 
-function setConnection(isLive) {
-  document.body.classList.toggle('is-lost', !isLive);
-  byId('connection').className = `badge ${isLive ? 'is-ready' : 'is-degraded'}`;
-  setText(byId('connection'), isLive ? 'live' : `disconnected since ${new Date().toLocaleTimeString('en-GB')}`);
+function drawHeader() {
+  const node = view.value?.node;
+  lostAt = heartbeat.error && (lostAt || new Date().toLocaleTimeString('en-GB'));
+  document.title = node ? `${node.host}: ${lostAt ? 'disconnected' : node.state} – ipvland` : 'ipvland';
+  document.body.classList.toggle('is-lost', lostAt !== '');
+  patch(byId('node'), node?.host);
+  const level = node?.state === 'ready' ? 'good' : 'bad';
+  patch(byId('node-state'), node && !lostAt && drawState({ text: node.state, level }));
+  patch(byId('connection'), drawState(lostAt ? { text: `disconnected since ${lostAt}`, level: 'bad' }
+    : heartbeat.value ? { text: 'live', level: 'good' } : { text: 'connecting', level: 'idle' }));
+  patch(byId('alerts'), [el('div', {}, lostAt && drawLost(heartbeat.status)), node && drawConditions(node)]);
 }
 
-function startDirectory() {
-  directory = NOT_LOADED;
-  watchDirectory(model.node?.hostId ?? '', (latest) => {
-    directory = latest;
-    dirty.add('endpoint');
-    draw();
-  });
-  watchCertificates((latest) => {
-    certificates = latest;
-    dirty.add('host');
-    draw();
-  });
+/**
+ * @param {View} shown
+ * @param {Selection} selection
+ * @returns {Child}
+ */
+function drawTab(shown, selection) {
+  switch (selection.tab) {
+    case 'networks': return drawNetworks(shown);
+    case 'policy': return drawPolicy(shown, denials, selection.search);
+    case 'changes': return drawChanges(changes, selection.at !== '');
+    default: return drawContainers(shown, traffic);
+  }
 }
 
-follow('/v1/events?only=state', {
-  live(whole) {
-    model = whole;
-    if (!document.body.classList.contains('is-drawn')) performance.mark('first');
-    document.body.classList.add('is-drawn');
-    byId('locked').hidden = true;
-    setConnection(true);
-    if (directory === null) startDirectory();
-    drawAll();
-  },
-  changed(message, before) {
-    dirty.add(message.kind);
-    if (lists.note(message, before)) dirty.add('change');
-    draw();
-  },
-  async lost() {
-    if (!document.body.classList.contains('is-lost')) setConnection(false);
-    const response = await get('/v1/version').catch(() => null);
-    byId('locked').hidden = response?.status !== 401;
-  },
-});
+/** Applies the URL to the controls, the details and the sources. */
+function applySelection() {
+  const selection = getSelection();
+  const at = new Date(selection.at);
+  const local = at.getTime() - at.getTimezoneOffset() * 60_000;
+  if (search.value !== selection.search) search.value = selection.search;
+  if (time.valueAsNumber !== local) time.valueAsNumber = local;
+  const detail = byId('detail');
+  if (selection.open !== opened) {
+    if (!opened) opener = document.activeElement;
+    opened = selection.open;
+    detail.hidden = !opened;
+    /** @type {HTMLElement|null} */ (opened ? detail : opener)?.focus({ preventScroll: true });
+  }
+  poll();
+  redraw();
+}
 
-byId('search').addEventListener('input', (event) => {
-  search = searchFor(event.target.value);
-  filterPast(search);
-  drawAll();
-});
-addEventListener('hashchange', draw);
-addEventListener('popstate', draw);
-addEventListener('keydown', (event) => {
-  if (event.key !== '/' || event.ctrlKey || event.metaKey || /^(INPUT|SELECT|TEXTAREA)$/.test(event.target.tagName)) return;
+/**
+ * Changes the URL without the browser's jump to the fragment.
+ * @param {string} href
+ * @param {boolean} [replaces] Whether Back skips the current view.
+ */
+function go(href, replaces = false) {
+  clearTimeout(typing);
+  history[replaces ? 'replaceState' : 'pushState'](null, '', href);
+  applySelection();
+}
+
+const close = () => go(toHref({ open: '' }));
+
+addEventListener('click', (event) => {
+  const anchor = event.target instanceof Element ? event.target.closest('a[href^="#"]') : null;
+  if (!anchor || event.ctrlKey || event.metaKey || event.shiftKey) return;
   event.preventDefault();
-  byId('search').focus();
+  const href = anchor.getAttribute('href') ?? '';
+  if (anchor.hasAttribute('data-jump')) {
+    byId(href.slice(1)).focus({ preventScroll: true });
+    byId(href.slice(1)).scrollIntoView();
+  } else {
+    go(href);
+  }
 });
-addEventListener('resize', drawAll);
+addEventListener('keydown', (event) => {
+  if (event.target instanceof HTMLInputElement || event.ctrlKey || event.metaKey) return;
+  if (event.key === 'Escape' && getSelection().open) close();
+  if (event.key !== '/') return;
+  event.preventDefault();
+  search.focus();
+});
+search.addEventListener('input', () => {
+  clearTimeout(typing);
+  const refines = getSelection().search !== '' && search.value !== '';
+  typing = window.setTimeout(() => go(toHref({ search: search.value, limit: '' }), refines), TYPING_PAUSE_MS);
+});
+time.addEventListener('change', () => {
+  if (time.validity.badInput) return; // The user is still typing.
+  const refines = getSelection().at !== '' && time.value !== '';
+  go(toHref({ search: search.value, at: time.value && new Date(time.value).toISOString() }), refines);
+});
+byId('close').addEventListener('click', close);
+journalBox.addEventListener('toggle', redraw);
+addEventListener('popstate', applySelection);
+document.addEventListener('visibilitychange', poll);
+new IntersectionObserver((entries) => {
+  isMapVisible = entries[entries.length - 1].isIntersecting;
+  poll();
+}, { rootMargin: '200px' }).observe(byId('connections'));
 
-startTheme(byId('theme'), () => networks.repaint());
-lists.show('endpoints');
+startTheme(byId('theme'));
+applySelection();

@@ -1,108 +1,65 @@
-// Lists the policy rules and recent denials. They are read only while shown, because denials involve every host.
+// Lists the policy rules, and the recent denials with the rule that would allow each.
 
-import { get } from './api.js';
-import { getConnections } from './connections.js';
+import { el } from './dom.js';
+import { aside, codes, command, drawChange, drawState, formatCount, formatTime, loaded, notes, table } from './parts.js';
 
-/** @typedef {{from: string, to: string, port: string, as: string, rule: string, note: string}} Rule */
-/**
- * @typedef {object} Denial
- * @property {string} verdict
- * @property {string} from
- * @property {string} to
- * @property {string} port
- * @property {string} source
- * @property {string} destination
- * @property {number} packets
- * @property {string} last
- * @property {boolean} allowed
- * @property {string} note
- * @property {boolean} unsafe
- */
-/** @typedef {{verdict: string, from: string, as: string, packets: number, last: string}} SourceDenial */
-/** @typedef {{rows: {key: string}[], notes: string[]}} Listing */
-/** @typedef {{paths: string[], parse: (...bodies: never[]) => Listing}} PolledList */
+/** @import { Source } from './api.js' */
+/** @import { Child, Denial, Denials, View } from './types.js' */
 
-const RULES = '/v1/policy/rules';
-const DENIALS = '/v1/policy/denials';
-const INTERVAL_MS = 5000;
-const TIMEOUT_MS = 30_000;
+const MAX_DENIALS = 200;
 
 /**
- * @param {string} title
- * @param {string} width
- * @param {(row: Rule & Denial) => string} getText
+ * Quotes a word for the shell, because a selector can contain any label.
+ * @param {string} word
  */
-const column = (title, width, getText) =>
-  ({ title, width, isLabelled: true, cell: (/** @type {Rule & Denial} */ row) => ({ text: getText(row) }) });
+const quote = (word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
-export const POLICY_LISTS = {
-  rules: {
-    title: 'Rules',
-    empty: 'No policy rule matches.',
-    paths: [RULES],
-    columns: [
-      column('From', '1fr', (r) => r.from),
-      column('To', '1fr', (r) => r.to || `may send as ${r.as}`),
-      column('Port', '0.6fr', (r) => r.port),
-      column('Note', '2fr', (r) => r.note),
-    ],
-    /** @type {(rules: Rule[]) => Listing} */
-    parse: (rules) => ({ rows: rules.map((r) => ({ ...r, key: r.rule })), notes: [] }),
-  },
-  denials: {
-    title: 'Denied',
-    empty: 'No denied connection matches.',
-    paths: [DENIALS],
-    columns: [
-      column('From', '1fr', (d) => d.from),
-      column('To', '1fr', (d) => d.to),
-      column('Port', '0.6fr', (d) => d.port),
-      column('Verdict', '1fr', (d) => (d.allowed ? `${d.verdict}, now allowed` : d.verdict)),
-      column('Packets', '0.5fr', (d) => String(d.packets)),
-      column('Last', '0.6fr', (d) => new Date(d.last).toLocaleTimeString('en-GB')),
-    ],
-    /** @type {(report: {denials: Denial[], sources: SourceDenial[], gaps: string[]}) => Listing} */
-    parse: (report) => ({
-      rows: [
-        ...report.denials,
-        ...report.sources.map((s) => ({ ...s, to: `sends as ${s.as}`, port: '', source: s.as, destination: '' })),
-      ].map((d) => ({ ...d, key: `${d.verdict} ${d.from} ${d.to} ${d.source} ${d.destination} ${d.port}` })),
-      notes: report.gaps,
-    }),
-  },
-  connections: {
-    title: 'Connection map',
-    empty: '',
-    paths: [RULES, DENIALS],
-    columns: [],
-    /** @type {(rules: Rule[], report: {denials: Denial[], gaps: string[]}) => Listing} */
-    parse: (rules, report) => ({ rows: getConnections(rules, report.denials), notes: report.gaps }),
-  },
-};
+/** @param {Denial} denial */
+const drawVerdict = ({ verdict, last }) =>
+  drawState({ text: verdict, level: verdict === 'denied' ? 'bad' : 'warning', reason: formatTime(last) });
 
-/**
- * Polls a list until the signal aborts. A hidden page does not poll.
- * @param {PolledList} list
- * @param {AbortSignal} signal
- * @param {(listing: Listing) => void} onRead
- */
-export async function pollList(list, signal, onRead) {
-  while (!signal.aborted) {
-    const listing = document.hidden ? null : await read(list);
-    if (listing !== null && !signal.aborted) onRead(listing);
-    await new Promise((resolve) => setTimeout(resolve, INTERVAL_MS));
-  }
+/** @param {Denial} denial */
+function drawRemedy({ from, to = '', port = '', as, allowed, unsafe, note }) {
+  if (allowed) return 'allowed by now';
+  const words = as ? [from, '--as', as] : [from, to, port];
+  return [unsafe ? 'none' : command(`ipvlanctl policy allow ${words.map(quote).join(' ')}`), aside(note)];
 }
 
 /**
- * @param {PolledList} list
- * @returns {Promise<Listing>}
+ * @param {Denials} report
+ * @param {string} search
+ * @returns {Child}
  */
-async function read(list) {
-  const bodies = await Promise.all(list.paths.map(async (path) => {
-    const response = await get(path, AbortSignal.timeout(TIMEOUT_MS)).catch(() => null);
-    return response?.ok ? response.json().catch(() => null) : null;
-  }));
-  if (bodies.includes(null)) return { rows: [], notes: ['ipvland did not return this list.'] };
-  return list.parse(.../** @type {never[]} */ (bodies));
+function drawDenials({ denials, sources, gaps }, search) {
+  const words = search.toLowerCase().split(' ');
+  const rows = [...denials, ...sources]
+    .filter((denial) => words.every((word) => Object.values(denial).join(' ').toLowerCase().includes(word)));
+  const omitted = rows.length - MAX_DENIALS;
+  return [
+    table([
+      ['From', (d) => d.from, 'name'],
+      ['To', (d) => (d.as ? `sends as ${d.as}` : [d.to, codes([d.port ?? ''])]), 'labelled'],
+      ['Verdict', drawVerdict, 'status'],
+      ['Packets', (d) => formatCount(d.packets), 'labelled number'],
+      ['Suggested rule', drawRemedy, 'line'],
+    ], { rows: rows.slice(0, MAX_DENIALS) }, 'No denied connection matches.'),
+    notes([omitted > 0 && `${omitted} older ones are not listed. Search to find them.`, ...gaps]),
+  ];
 }
+
+/**
+ * @param {View} view
+ * @param {Source<Denials>} denials
+ * @param {string} search
+ * @returns {Child}
+ */
+export const drawPolicy = (view, denials, search) => [
+  !view.at && el('section', { id: 'denials' }, el('h2', {}, 'Denied connections'),
+    loaded(denials, 'the denials', (report) => drawDenials(report, search))),
+  el('section', { id: 'rules' }, el('h2', {}, 'Rules'), table([
+    ['From', ({ rule, change }) => [rule.from, drawChange(change)], 'name'],
+    ['To', ({ rule }) => rule.to || `may send as ${rule.as}`, 'labelled'],
+    ['Port', ({ rule }) => rule.port && codes([rule.port])],
+    ['Note', ({ rule }) => rule.note, 'line'],
+  ], view.rules, 'No policy rule matches.')),
+];

@@ -3,8 +3,7 @@
 const NAMES = { auto: 'as the system', light: 'light', dark: 'dark' };
 const KEY = 'ipvland.theme';
 
-/** @param changed called after the colours have. */
-export function startTheme(select, changed) {
+export function startTheme(select) {
   let wanted = 'auto';
   try {
     wanted = localStorage.getItem(KEY) ?? 'auto';
@@ -14,7 +13,6 @@ export function startTheme(select, changed) {
   const set = (name) => {
     document.documentElement.dataset.theme = name in NAMES ? name : 'auto';
     select.value = document.documentElement.dataset.theme;
-    requestAnimationFrame(changed);
   };
   set(wanted);
   select.addEventListener('change', () => {
