@@ -206,3 +206,17 @@ kernel_has_ipvlan() {
     ip link add d0 type dummy && ip link add link d0 name d0.2 type vlan id 2 &&
     ip link add link d0 name i0 type ipvlan mode l3' > /dev/null 2>&1
 }
+
+kernel_has_macvlan() {
+  unshare --net sh -c 'ip link add v0 type veth && ip link add link v0 type macvlan' > /dev/null 2>&1
+}
+
+# Succeeds if the running kernel supports NAT networks. The daemon needs no nft, so without it only the links are tried.
+kernel_has_nat_networks() {
+  kernel_has_macvlan || return
+  command -v nft > /dev/null || return 0
+  unshare --net nft 'table inet probe {
+    chain pre { type nat hook prerouting priority 0; fib daddr type local ct state new redirect; }
+    chain post { type nat hook postrouting priority 0; masquerade; }
+  }' > /dev/null 2>&1
+}

@@ -75,6 +75,7 @@ internal sealed class NetworkCreateCommand
         var verb = new Verb(
             "create",
             "Create a network and print its ID",
+            "ipvlanctl network create -o nat=on shop",
             "ipvlanctl network create --subnet=192.168.1.0/24 --gateway=192.168.1.1 -o parent=eth0 db_net",
             "ipvlanctl network create -o parent=eth0.20 --subnet=192.168.20.0/24 ipvlan20",
             "ipvlanctl network create -o ipvlan_mode=l3 --subnet=192.168.214.0/24 --subnet=10.1.214.0/24 ipnet210",

@@ -40,8 +40,9 @@ internal static class CommandLine
         var root = new Verb(
             "ipvlanctl",
             "Manage the networks, endpoints and routes of an ipvland node through its API socket.",
-            "ipvlanctl network create -d ipvlan --subnet=192.168.1.0/24 --gateway=192.168.1.1 -o parent=eth0 db_net",
-            "ipvlanctl endpoint join db_net --netns web",
+            "ipvlanctl network create -o nat=on shop",
+            "ipvlanctl endpoint join shop --netns web",
+            "ipvlanctl compose up -d",
             "ipvlanctl status"
         );
         root.With(globals.Socket, globals.Profile, globals.Contact, globals.Format, HelpWithExamples.Option());
