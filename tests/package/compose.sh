@@ -1,10 +1,9 @@
-# Sets up the README's multi-host example on two hosts with Docker and one with Podman, for tests/package/hosts.
+# Sets up multi-host Compose projects on two hosts with Docker and one with Podman, for tests/package/hosts.
 # shellcheck shell=bash
 
 declare -A RUNTIME=([h1]=docker [h2]=docker [h3]=podman)
 declare -A SOCKET=([h1]=docker.socket [h2]=docker.socket [h3]=podman.socket)
-# shellcheck disable=SC2034 # the scenarios read it
-declare -A CONTAINER=([h1]=root-db-1 [h2]=root-web-1 [h3]=root-web-1)
+declare -A CONTAINER=()
 GATEWAY=10.0.0.254
 INTERNET=203.0.113.80
 
@@ -28,14 +27,13 @@ start_router() {
   router_busybox httpd -p $INTERNET:80 -h /run/hosts/internet
 }
 
-# prepare_host HOST [COMMAND]: the stand-ins for the README's images run COMMAND, or serve their host's name on port 80.
+# prepare_host HOST [COMMAND]: the stand-ins for nginx and redis run COMMAND, or serve their host's name on port 80.
 prepare_host() {
   local root=/run/hosts/$1/root command=${2:-echo $1 > index.html; exec busybox httpd -f} image
   on "$1" ip route add default via $GATEWAY
   rm -f "$root/etc/resolv.conf"
   printf 'search lan\nnameserver %s\n' $GATEWAY > "$root/etc/resolv.conf"
   echo '{"data-root": "/var/lib/docker-data"}' > "$root/etc/docker/daemon.json" # Docker's default firewall and bridge
-  readme yaml > "$root/root/compose.yaml"
   on "$1" systemctl start "${SOCKET[$1]}"
   for image in nginx redis; do
     on "$1" "${RUNTIME[$1]}" import --change "CMD [\"sh\", \"-c\", \"$command\"]" \
@@ -43,12 +41,40 @@ prepare_host() {
   done
 }
 
-# Runs each line on the host in its prompt. The README's placeholders are taken from the output of 'cluster init'.
+# use_project NAME FILE: saves the text FILE as every host's compose.yaml, and sets CONTAINER to each host's container.
+use_project() {
+  local host
+  for host in "${HOSTS[@]}"; do echo "$2" > "/run/hosts/$host/root/root/compose.yaml"; done
+  # shellcheck disable=SC2034 # the scenarios read it
+  CONTAINER=([h1]=$1-db-1 [h2]=$1-web-1 [h3]=$1-web-1)
+}
+
+# Runs each command on the hosts in its prompt, with h1's address and the token that 'cluster init' has printed.
 type_readme() {
-  local prompt command output token
+  local prompt command host output token
+  use_project shop "$(readme yaml)"
   while read -r -u 3 prompt command; do
-    command=${command/192.0.2./10.0.0.}
-    output=$(on "${prompt%$}" sh -c "${command/TOKEN/${token:-}}" 2>&1) || { echo "$prompt $command: $output"; false; }
-    [[ ! $output =~ --token\ ([^[:space:]]+) ]] || token=${BASH_REMATCH[1]}
+    command=${command/192.168.1.11/10.0.0.1}
+    [[ $command != *"compose up"* ]] || wait_for_cluster "${HOSTS[@]}"
+    for host in "${HOSTS[@]}"; do
+      [[ $prompt = "$host\$" || $prompt = "all\$" ]] || continue
+      output=$(on "$host" env IPVLAND_ENGINE="${RUNTIME[$host]}" sh -c "${command/TOKEN/${token:-}}" 2>&1) ||
+        { echo "$host\$ $command: $output"; false; }
+      [[ ! $output =~ --token\ ([^[:space:]]+) ]] || token=${BASH_REMATCH[1]}
+    done
   done 3< <(readme console)
+}
+
+plain_compose() { on "$1" "${RUNTIME[$1]}" compose --progress quiet "${@:2}"; } # HOST ARGUMENT...
+
+# start_plain_project OPTIONS: starts the same services with plain Compose, in a network with these driver options.
+start_plain_project() {
+  use_project root "services:
+  web: {image: nginx, networks: [shop], ports: ['8080:80'], restart: always}
+  db: {image: redis, networks: [shop], restart: always}
+networks:
+  shop: {name: shop, driver: ipvland, ipam: {driver: ipvland}, driver_opts: {$1}}"
+  plain_compose h1 up -d db
+  plain_compose h2 up -d web
+  plain_compose h3 up -d web
 }

@@ -7,7 +7,7 @@ namespace IpvlanActors.Tests.Lab.Docker;
 
 /// <summary>
 /// Runs generated Compose projects on one host with Docker's bridge, and then on two hosts: with
-/// <c>ipvlanctl compose</c> for odd seeds, and otherwise with the README's network. Each container must reach the same
+/// <c>ipvlanctl compose</c> for odd seeds, and otherwise with plain Compose. Each container must reach the same
 /// services under each name. h3 is the LAN's DNS server and client.
 /// </summary>
 [Trait("run", "first")]

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Docker;
 
-/// <summary>Runs the Compose examples of the manual and the README on two hosts.</summary>
+/// <summary>Runs the Compose examples of the manual on two hosts.</summary>
 [Trait("run", "first")]
 public sealed partial class ComposeTests() : DockerClusterTestBase(autoCreate: true)
 {
@@ -35,26 +35,26 @@ public sealed partial class ComposeTests() : DockerClusterTestBase(autoCreate: t
             await Eventually.Holds(() => Dockers[1].RunCompose("exec -T worker ping -c 1 -W 5 db"), 20, Hosts);
         await Dockers[0].RunCompose("down --timeout 0");
         await Dockers[1].RunCompose("down --timeout 0");
-        await AssertNamedNetworkWithoutASubnetIsShared();
+        await AssertNamedNetworkWithoutASubnetIsShared(manual);
         if (NatFactAttribute.SkipReason is null)
             await AssertServicesRunOnlyOnTheirHosts();
         await AssertProjectRestartsWithoutTheRegistry();
     }
 
     /// <summary>
-    /// Runs the README's example, which the tutorial repeats, under another name. The second host's service is also in
-    /// a bridge network. tests/package/compose adds Podman, the internet and a reboot.
+    /// Runs plain Compose with the network in docker.md, under another name. The second host's service is also in a
+    /// bridge network. tests/package/compose adds Podman, the internet and a reboot.
     /// </summary>
-    private async Task AssertNamedNetworkWithoutASubnetIsShared()
+    private async Task AssertNamedNetworkWithoutASubnetIsShared(string manual)
     {
-        var file = ReadmeFilePattern().Match(await File.ReadAllTextAsync("README.md")).Groups["file"].Value;
-        Assert.Contains(file, await File.ReadAllTextAsync("host/manual/tutorial-compose.md"), StringComparison.Ordinal);
+        var file = $$"""
+            services:
+              web: {container_name: web, image: alpine, command: busybox httpd -f -h /etc, networks: [shop],
+                ports: ["8080:80"], restart: always}
+              db: {container_name: db, image: alpine, command: sleep 1d, networks: [default, shop], restart: always}
+            {{NetworksPattern().Match(manual).Groups["networks"].Value}}
+            """;
         Replace("shop", "store");
-        Replace("image: nginx", "container_name: web, image: alpine, command: busybox httpd -f -h /etc");
-        Replace(
-            "image: redis, networks: [",
-            "container_name: db, image: alpine, command: sleep 1d, networks: [default, "
-        );
         var hasNat = NatFactAttribute.SkipReason is null;
         if (!hasNat)
             Replace("nat: \"on\"", "parent: auto, ipvlan_mode: l3");
@@ -121,6 +121,6 @@ public sealed partial class ComposeTests() : DockerClusterTestBase(autoCreate: t
     [GeneratedRegex("^ipvlanctl (?<words>network create .* shop)$", RegexOptions.Multiline)]
     private static partial Regex CreateCommandPattern();
 
-    [GeneratedRegex("^```yaml\n(?<file>services:\n.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex ReadmeFilePattern();
+    [GeneratedRegex("^```yaml\n(?<networks>networks:\n.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
+    private static partial Regex NetworksPattern();
 }

@@ -162,19 +162,19 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
         (await Shell.Run(Compose, [.. options, .. line.Split(' ')], seconds: 60)).EnsureSuccess();
     }
 
-    /// <summary>Runs <c>ipvlanctl compose</c> with <see cref="ComposeFile"/>.</summary>
-    public Task<ShellResult> RunPlaced(LabHost machine, string driver, string line, string project = "shop")
+    /// <summary>Installs the Compose plugin, and returns the variables that lead the clients to this dockerd.</summary>
+    public string[] PrepareClient(string driver)
     {
         var plugin = Path.Combine(Directory.CreateDirectory($"{_folder}/client/cli-plugins").FullName, Compose);
         var programs = Environment.GetEnvironmentVariable("PATH")!.Split(':').Select(d => Path.Combine(d, Compose));
         if (!File.Exists(plugin))
             File.CreateSymbolicLink(plugin, programs.First(File.Exists));
-        string[] variables =
-        [
-            $"DOCKER_HOST=unix://{Socket}",
-            $"DOCKER_CONFIG={_folder}/client",
-            $"IPVLAND_DOCKER_DRIVER={driver}",
-        ];
+        return [$"DOCKER_HOST=unix://{Socket}", $"DOCKER_CONFIG={_folder}/client", $"IPVLAND_DOCKER_DRIVER={driver}"];
+    }
+
+    /// <summary>Runs <c>ipvlanctl compose</c> with <see cref="ComposeFile"/>.</summary>
+    public Task<ShellResult> RunPlaced(LabHost machine, string driver, string line, string project = "shop")
+    {
         string[] command =
         [
             machine.Ctl.Program,
@@ -186,7 +186,7 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
             "-f",
             ComposeFile,
         ];
-        return Shell.Run("env", [.. variables, .. command, .. line.Split(' ')], seconds: 120);
+        return Shell.Run("env", [.. PrepareClient(driver), .. command, .. line.Split(' ')], seconds: 120);
     }
 
     /// <summary>A container's namespace as <c>ip</c> shows it.</summary>

@@ -91,18 +91,15 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
     /// <returns>The namespaces of web, which runs on h2, and of db on h1.</returns>
     private async Task<(string Web, string Db)> Up()
     {
-        var file = ReadmeTests.GetComposeFile(await File.ReadAllTextAsync("README.md"));
+        var file = ReadmeTests.ComposeFile.Replace("[h2, h3]", "[h2]", StringComparison.Ordinal);
         var db = await Run(H1, "db");
         return (await Run(H2, "web"), db);
 
         async Task<string> Run(LabHost host, string service)
         {
-            await File.WriteAllTextAsync(
-                host.Docker!.ComposeFile,
-                file.Replace("ipvland", GetDriver(host), StringComparison.Ordinal)
-            );
-            await host.Docker.RunCompose($"up -d --no-deps {service}");
-            var netns = $"/proc/{await host.Docker.GetPid(service)}/ns/net";
+            await File.WriteAllTextAsync(host.Docker!.ComposeFile, file);
+            (await host.Docker.RunPlaced(host, GetDriver(host), "up -d")).EnsureSuccess();
+            var netns = $"/proc/{await host.Docker.GetPid($"shop-{service}-1")}/ns/net";
             _servers.Add(new(netns));
             return netns;
         }
@@ -111,7 +108,7 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
     private async Task AssertTraffic(string web, string db)
     {
         var address = await GetAddress(H2, "web");
-        await Eventually.Holds(() => H2.Docker!.RunChecked("exec web ping -c 1 -W 5 db"), 20, Hosts);
+        await Eventually.Holds(() => H2.Docker!.RunChecked("exec shop-web-1 ping -c 1 -W 5 db"), 20, Hosts);
         await AssertSeenAs(address, web, $"{await GetAddress(H1, "db")}:80");
         if (!Options.Profile.HasFlag(DenyOutput))
             await AssertSeenAs("10.0.0.1", H1.Namespace.Path, $"{address}:80");
@@ -134,8 +131,8 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
 
     private static async Task<string> GetAddress(LabHost host, string service)
     {
-        var settings = (await host.Docker!.Get($"/containers/{service}/json"))!["NetworkSettings"]!;
-        return $"{settings["Networks"]!["shop"]!["IPAddress"]}";
+        var settings = (await host.Docker!.Get($"/containers/shop-{service}-1/json"))!["NetworkSettings"]!;
+        return $"{settings["Networks"]!["shop_default"]!["IPAddress"]}";
     }
 
     [GeneratedRegex("run '([^']+)'")]
