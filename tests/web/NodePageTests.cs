@@ -60,6 +60,29 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     }
 
     [BrowserFact]
+    public async Task Search_finds_a_macvlan_container_by_its_MAC_address()
+    {
+        await _node.Create("lan", "10.1.0.0/24", ("parent", "eth0"), ("link", "macvlan"));
+        await _node.Join("lan", _host.Container("c1"));
+        var mac = (await _node.Join("lan", _host.Container("c2"))).Spec.Mac!;
+
+        var page = await browser.Open(new(_listener.Link, $"#search={mac.Replace(':', '-')}"));
+
+        await Expect(page.Locator("#containers .row .name")).ToHaveTextAsync(["c2"]);
+    }
+
+    [BrowserTheory]
+    [InlineData("/page/view")]
+    [InlineData("/page/changes")]
+    public async Task Rows_of_the_page_need_its_key(string path)
+    {
+        using var http = new HttpClient { BaseAddress = _listener.Address };
+
+        Assert.Equal(HttpStatusCode.Unauthorized, (await http.GetAsync(path)).StatusCode);
+        Assert.Equal(HttpStatusCode.OK, (await http.GetAsync($"{path}?key={_listener.Key}")).StatusCode);
+    }
+
+    [BrowserFact]
     public async Task Time_in_the_future_is_explained()
     {
         var page = await browser.Open(_listener.Link);

@@ -239,9 +239,15 @@ public sealed class RealClusterTests(Browser browser, RealCluster cluster) : ICl
         await cluster.Send("h2", HttpMethod.Delete, "endpoints/moved");
         await cluster.Join("h2", "shop", "moved", publish: ["7001:70"]);
         await cluster.Send("h1", HttpMethod.Patch, "networks/shop", new { labels = new { team = "sales" } });
+        await cluster.Send(
+            "h1",
+            HttpMethod.Post,
+            "policy/rules",
+            new { allow = new[] { new { from = "shop/web", to = "shop/db" } } }
+        );
 
         await Expect(page.Locator("#past"))
-            .ToContainTextAsync("1 container removed, 1 container changed, 1 network changed.");
+            .ToContainTextAsync("1 container removed, 1 container changed, 1 network changed, 1 rule added.");
         await Expect(page.Locator("#containers .row").First)
             .ToContainTextAsync(new Regex("^moved changed since.*ports: 7000:70/tcp → 7001:70/tcp"));
         await Browser.Screenshot(page, "past");

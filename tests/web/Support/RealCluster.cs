@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Net;
-using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using IpvlanActors.Tests.Unit.Runtime;
@@ -179,6 +178,8 @@ public sealed class RealCluster : IAsyncLifetime
         foreach (var host in Hosts)
             await WaitFor(host, "status", s => (string?)s["state"] == "ready" && (int?)s["cluster"]?["hosts"] == 3);
         foreach (var (name, subnet) in new[] { ("shop", "10.10.0.0/16"), ("portal", "10.20.0.0/16") })
+        {
+            var (subnets, options) = (new[] { subnet }, new { nat = "on" });
             await Send(
                 "h1",
                 HttpMethod.Post,
@@ -186,10 +187,11 @@ public sealed class RealCluster : IAsyncLifetime
                 new
                 {
                     name,
-                    subnets = new[] { subnet },
-                    options = new { nat = "on" },
+                    subnets,
+                    options,
                 }
             );
+        }
 
         await Join("h1", "shop", "shop-db-1", "shop/db", "10.10.0.7");
         await Join("h1", "shop", "shop-cache-1", "shop/cache", "10.10.0.70");

@@ -32,7 +32,7 @@ internal static class FirstSteps
     /// <summary>
     /// Chooses NAT, which needs no knowledge of the LAN. Without its link types or a parent, the network is isolated.
     /// </summary>
-    private static string GetOptions(IRouteModels models)
+    private static string GetOptions(ReadModels models)
     {
         if (models.Features.Current is not { MacvlanProblem: null, VethProblem: null })
             return "";

@@ -172,7 +172,7 @@ internal sealed class PageViewBuilder
         return string.Join(' ', sentences.Prepend($"{Plural(_containers.Count, "container")} on {place}."));
     }
 
-    private IEnumerable<string> ListGaps()
+    private List<string> ListGaps()
     {
         var gaps = _past?.Listing.Gaps.Select(gap => gap.Text).ToList()
             ?? [.. _directory.Select(host => host.Reason).Where(reason => reason.Length > 0)];

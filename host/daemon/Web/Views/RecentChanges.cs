@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.History;
 using IpvlanActors.Runtime.History;
 
 namespace IpvlanActors.Daemon.Web.Views;
@@ -20,10 +19,8 @@ internal static class RecentChanges
         {
             if (item.Gap is { } gap)
                 gaps.Add(gap.Text);
-            if (
-                Describe(item, node.ReadModels) is not { } row
-                || !search.Matches(row.Subject, row.Action, row.Host, row.Text)
-            )
+            var row = Describe(item, node.ReadModels);
+            if (row is null || !search.Matches(row.Subject, row.Action, row.Host, row.Text))
                 continue;
             rows.Enqueue(row);
             if (++total > limit)
