@@ -1,5 +1,4 @@
 using IpvlanActors.Client.Actors;
-using IpvlanActors.Client.Serialization;
 
 namespace IpvlanActors.Client;
 

@@ -1,7 +1,7 @@
 namespace IpvlanActors.Domain.Flows;
 
 /// <summary>
-/// Reads connections and counters from the kernel. Not thread-safe. Its methods throw <see cref="IOException"/> if the
+/// Reads connections and counters from the kernel. Not thread-safe. Its methods throw <c>IOException</c> if the
 /// kernel refuses, and return null if the namespace no longer has the link with the given alias.
 /// </summary>
 public interface IFlowReader : IDisposable

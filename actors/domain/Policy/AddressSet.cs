@@ -19,10 +19,8 @@ public sealed record AddressSet
         Array.Sort(all, static (a, b) => a.First.CompareTo(b.First));
         foreach (var range in all)
         {
-            if (
-                all.AsSpan(0, count) is not [.., var last]
-                || (range.First > last.Last && range.First.Previous() != last.Last)
-            )
+            var last = count == 0 ? range : all[count - 1];
+            if (count == 0 || (range.First > last.Last && range.First.Previous() != last.Last))
                 all[count++] = range;
             else if (range.Last > last.Last)
                 all[count - 1] = AddressRange.Create(last.First, range.Last)!.Value;

@@ -69,10 +69,8 @@ public sealed class FilterTables : IFilterTables
                 var result = tables.Write(socket, container, link, mode, () =>
                     (isNew, _) = (true, link is { Up: true } ? Track() : null)
                 );
-                if (
-                    link is not null
-                    && BridgeTracking.Set(_connection, routing, link, container.Filter is not null) is { } fault
-                )
+                var isFiltered = container.Filter is not null;
+                if (link is not null && BridgeTracking.Set(_connection, routing, link, isFiltered) is { } fault)
                     result = result with { Fault = fault };
                 var checksFlush = isNew || (mode, result.HasLink) == (FilterMode.Verify, true);
                 var wasFlushed = checksFlush && OpenConnections.WasFlushed(socket, container.Endpoint) && !isNew;
