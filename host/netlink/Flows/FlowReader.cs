@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Runtime.InteropServices;
 using IpvlanActors.Domain.Flows;
 using IpvlanActors.Netlink.Links;
@@ -30,8 +31,7 @@ public sealed class FlowReader : IFlowReader
         using var netns = NetworkNamespace.TryFind(sandbox);
         if (netns is null || ReadCounters(netns, alias) is null)
             return null;
-        var entries = _connection.UseNetfilter(netns, Conntrack.List);
-        _connection.UseSysctls(netns, StartCounting);
+        var entries = _connection.UseSysctls(netns, ReadSmallTable) ?? _connection.UseNetfilter(netns, Conntrack.List);
 
         // A captured DNS query never leaves the container. The relay's own query has another entry.
         var found = entries.Where(e => !e.Responder.Address.IsLoopback).Select(e => Describe(e, e.Original.Server));
@@ -44,8 +44,7 @@ public sealed class FlowReader : IFlowReader
 
     public IReadOnlyList<SeenConnection> ReadHost()
     {
-        var entries = _connection.UseNetfilter(null, Conntrack.List);
-        _connection.UseSysctls(StartCounting);
+        var entries = _connection.UseSysctls(ReadSmallTable) ?? _connection.UseNetfilter(null, Conntrack.List);
         return entries.ConvertAll(e => Describe(e, e.Responder));
     }
 
@@ -67,12 +66,17 @@ public sealed class FlowReader : IFlowReader
             Server = connection.Client,
         };
 
-    private static bool StartCounting(Sysctls sysctls)
+    /// <summary>Starts counting bytes, and returns the entries unless they need a dump.</summary>
+    private static List<ConntrackEntry>? ReadSmallTable(Sysctls sysctls)
     {
-        var isOff = sysctls.Read(Accounting) == "0";
-        if (isOff)
+        if (sysctls.Read(Accounting) == "0")
             sysctls.Write(Accounting, "1");
-        return isOff;
+
+        // The count is missing while the module is not loaded.
+        _ = int.TryParse(sysctls.Read("netfilter/nf_conntrack_count"), CultureInfo.InvariantCulture, out var count);
+        return count == 0 ? []
+            : count <= ProcConntrack.MaxEntries ? ProcConntrack.Read()
+            : null;
     }
 
     /// <summary>Lists the connected sockets of the calling thread's namespace, including those in TIME_WAIT.</summary>

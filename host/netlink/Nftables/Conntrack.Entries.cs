@@ -13,10 +13,7 @@ internal static partial class Conntrack
 {
     /// <exception cref="NetlinkException">The table cannot be read.</exception>
     public static List<ConntrackEntry> List(NetlinkSocket socket) =>
-        // A dump visits every bucket of the table that all namespaces share, which takes milliseconds.
-        IsEmpty(socket)
-            ? []
-            : socket.Dump<ConntrackEntry>("conntrack -L (module nf_conntrack_netlink)", Dump, TryRead);
+        socket.Dump<ConntrackEntry>("conntrack -L (module nf_conntrack_netlink)", Dump, TryRead);
 
     private static bool TryRead(NetlinkMessage message, out ConntrackEntry entry)
     {

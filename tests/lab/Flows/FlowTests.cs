@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using IpvlanActors.Tests.Lab.Nat;
@@ -48,6 +49,12 @@ public sealed class FlowTests(TwoHostCluster cluster) : ClusterTestBase<TwoHostC
             10,
             H2
         );
+
+        // A larger table is read in another way, which must give the same rows.
+        var small = (await Read(H1, $"--from {web.Name} --to {db.Name}")).Flows.Where(f => f.Port != "icmp").ToList();
+        await FillTable(web);
+        await FillTable(db);
+        Assert.Equal(small, (await Read(H1, $"--from {web.Name} --to {db.Name}")).Flows.Where(f => f.Port != "icmp"));
 
         var link = JsonDocument.Parse((await db.Namespace.Run("ip", "-s", "-j", "link", "show", "eth0")).Out);
         var received = link.RootElement[0].GetProperty("stats64").GetProperty("rx").GetProperty("bytes").GetInt64();
@@ -136,6 +143,14 @@ public sealed class FlowTests(TwoHostCluster cluster) : ClusterTestBase<TwoHostC
                 .Flows.Where(f => f.Port != "icmp")
                 .Select(f => $"{f.From} {f.To} {f.Port} {f.State} {f.Connections}"),
         ];
+
+    private static async Task FillTable(Container container)
+    {
+        using var socket = Open(container.Namespace.Path, ProtocolType.Udp);
+        for (var port = 1000; port < 1600; port++)
+            await socket.SendToAsync("?"u8.ToArray(), new IPEndPoint(IPAddress.Loopback, port));
+        Assert.InRange(int.Parse(await container.Namespace.Sysctl("netfilter/nf_conntrack_count"), null), 600, 700);
+    }
 
     private static async Task<string?> ReadUntil(Process process, string text)
     {
