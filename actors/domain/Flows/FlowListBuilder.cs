@@ -11,11 +11,12 @@ public sealed record FlowFilter(string From, string To, NetworkId? Network);
 /// Combines what both ends know of each flow with the denials, and names the ends as policy rules do. Not thread-safe.
 /// </summary>
 /// <param name="findEndpoint">Returns the endpoint that has an address now, or null.</param>
-/// <param name="hosts">The name of the host that has each address.</param>
+/// <param name="hosts">The host that has each address.</param>
 public sealed class FlowListBuilder(
     PolicyCompiler compiler,
     Func<Ip, DirectoryEntry?> findEndpoint,
-    IReadOnlyDictionary<Ip, string> hosts
+    IReadOnlyDictionary<Ip, HostId> hosts,
+    Func<HostId, string> getHostName
 )
 {
     /// <summary>More addresses outside the cluster than this, for one container and port, are summarised.</summary>
@@ -36,7 +37,7 @@ public sealed class FlowListBuilder(
         var all = flows
             .GroupBy(f => (f.Client, f.Server, f.Port))
             .Select(views => Merge([.. views], tracked))
-            .Concat(denials.Where(d => !d.Allowed).Select(FromDenial))
+            .Concat(denials.Where(d => !d.Allowed && !IsOverheard(d)).Select(FromDenial))
             .ToList();
         if ((CheckKnown("from", filter.From, all) ?? CheckKnown("to", filter.To, all)) is { } unknown)
             return ([], unknown);
@@ -79,25 +80,25 @@ public sealed class FlowListBuilder(
             );
 
     private static Func<End, bool> Select(string text) =>
-        text.Length == 0 ? _ => true
+        text is "" or "any" ? _ => true
         : Selector.Parse(text).Selector?.Prefix is { } prefix ? end => end.Address is { } a && prefix.Contains(a)
         : end => end.Names.Contains(text, StringComparer.OrdinalIgnoreCase);
 
     private Refusal? CheckKnown(string option, string text, List<Row> rows)
     {
         var names = rows.SelectMany(r => r.From.Names.Concat(r.To.Names))
-            .Concat(hosts.Values)
+            .Concat(hosts.Values.Select(getHostName))
             .Concat(compiler.Input.Endpoints.SelectMany(GetNames))
             .Concat(compiler.Input.Names.Select(n => n.Name));
         return
-            text.Length == 0
+            text is "" or "any"
             || Selector.Parse(text).Selector is { Prefix: not null } or { IsScope: true }
             || names.Contains(text, StringComparer.OrdinalIgnoreCase)
             ? null
             : new(
                 RefusalCodes.EndpointUnknown,
-                $"{option}: '{text}' is no container, service, project, namespace, network, host, address or prefix. "
-                    + "'ipvlanctl endpoint ls --all-hosts' lists the containers."
+                $"{option}: no container, service, project, namespace, network or host is named '{text}'. Use one "
+                    + "from 'ipvlanctl endpoint ls --all-hosts', an address or a prefix."
             );
     }
 
@@ -120,6 +121,13 @@ public sealed class FlowListBuilder(
                 ? new(address.ToString(), address, [])
                 : Resolve(address);
     }
+
+    /// <summary>Closed containers deny the broadcasts of an open network on their parent, which still work.</summary>
+    private bool IsOverheard(DenialDetail denial) =>
+        Ip.TryParse(denial.Source, out var source)
+        && findEndpoint(source) is { } sender
+        && !compiler.Input.Networks.Restricted.ContainsKey(sender.Network)
+        && sender.Addresses.Any(a => a.Address.IsV4 && a.PrefixLength < 31 && a.Prefix.Last.ToString() == denial.To);
 
     /// <summary>A denial already names the container that had the address at its time, which may have left.</summary>
     private Row FromDenial(DenialDetail denial)
@@ -157,7 +165,7 @@ public sealed class FlowListBuilder(
 
         string[] scopes = [.. compiler.Scopes.Match(Prefix.Single(address)).Select(s => s.Text)];
         return _ends[address] = hosts.TryGetValue(address, out var host)
-            ? new($"{host} (host)", address, [host, .. scopes])
+            ? new($"{getHostName(host)} (host)", address, [getHostName(host), .. scopes])
             : new(address.ToString(), address, scopes) { Scope = scopes.FirstOrDefault() };
     }
 
@@ -165,7 +173,7 @@ public sealed class FlowListBuilder(
         endpoint
             .Names.GetLookupNames(endpoint.Name)
             .SelectMany(name => (string[])[name, $"{endpoint.Names.Project}/{name}"])
-            .Concat([endpoint.Names.Project, endpoint.Names.Namespace])
+            .Concat([endpoint.Names.Project, endpoint.Names.Namespace, getHostName(endpoint.Host)])
             .Concat(RuleIndex.GetIdentities(endpoint, compiler.GetNames(endpoint.Network)));
 
     /// <param name="Names">The texts by which a filter selects the end.</param>

@@ -35,14 +35,12 @@ public sealed record ListFlowsCommand(string From = "", string To = "", string N
             return failure;
 
         var (input, directory) = (models.Policy.GetInput(), models.Directory.Current);
-        var hosts = input.OtherHosts.ToDictionary(h => h.Key, h => KnownMembers.GetName(h.Value, models));
-        foreach (var address in input.HostAddresses)
-            hosts[address] = node.HostName;
         var builder = new FlowListBuilder(
             new PolicyCompiler(input),
             address =>
                 directory.FindByAddress(address).FirstOrDefault(e => e.IsJoined) ?? directory.FindHolder(address),
-            hosts
+            input.OtherHosts.SetItems(input.HostAddresses.Select(a => KeyValuePair.Create(a, node.Host))),
+            host => host == node.Host ? node.HostName : KnownMembers.GetName(host, models)
         );
         var since = node.Clock.GetUtcNow() - DenialWindow;
         var (flows, unknown) = builder.Build(

@@ -66,7 +66,7 @@ internal static class FlowsCommand
         {
             var table = new Table("FROM", "TO", "PORT", "STATE", "CONNECTIONS", "BYTES");
             foreach (var f in report.Flows)
-                table.Add(f.From, f.To, f.Port, f.State, Format(f.Connections), FormatBytes(f));
+                table.Add(f.From, f.To, f.Port, FormatState(f), Format(f.Connections), FormatBytes(f));
             table.Write(session.Page);
         }
 
@@ -119,7 +119,7 @@ internal static class FlowsCommand
         session.Out.WriteLine(
             session.Json
                 ? PrintableText.Escape(ToJson(f).GetRawText())
-                : Table.Sanitize($"{time}  {f.From} -> {f.To}  {f.Port}  {f.State}  {sizes}")
+                : Table.Sanitize($"{time}  {f.From} -> {f.To}  {f.Port}  {FormatState(f)}  {sizes}")
         );
     }
 
@@ -127,6 +127,14 @@ internal static class FlowsCommand
         JsonSerializer.SerializeToElement(flow, ContractJson.Default.FlowDetail);
 
     private static string Format(long count) => count.ToString(CultureInfo.InvariantCulture);
+
+    private static string FormatState(FlowDetail flow) =>
+        flow.DeniedPackets switch
+        {
+            0 => flow.State,
+            1 => $"{flow.State} (1 packet)",
+            var packets => $"{flow.State} ({Format(packets)} packets)",
+        };
 
     private static string FormatBytes(FlowDetail flow) => flow.Bytes is { } bytes ? ByteSize.Format(bytes) : "-";
 }

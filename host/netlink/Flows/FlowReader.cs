@@ -4,6 +4,7 @@ using IpvlanActors.Domain.Flows;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Namespaces;
 using IpvlanActors.Netlink.Nftables;
+using IpvlanActors.Netlink.Traffic;
 
 namespace IpvlanActors.Netlink.Flows;
 
@@ -106,31 +107,31 @@ public sealed class FlowReader : IFlowReader
         return found;
     }
 
-    private static bool TryParse(NetlinkMessage message, string alias, out LinkCounters counters)
+    private static bool TryParse(NetlinkMessage message, out (ObservedLink Link, LinkStats Stats) found)
     {
-        counters = null!;
-        if (!LinkReplies.TryParse(message, out var reply) || reply.Link.Alias != alias)
+        found = default;
+        if (
+            !LinkReplies.TryParse(message, out var reply) || !message.TryReadHeader(out ifinfomsg _, out var attributes)
+        )
             return false;
-        message.TryReadHeader(out ifinfomsg _, out var attributes);
+        found.Link = reply.Link;
         while (attributes.Next(out var attribute))
         {
-            if (attribute.Type == IfLink.IFLA_STATS64 && MemoryMarshal.TryRead(attribute.Value, out LinkStats s))
-                counters = new(s.RxBytes, s.TxBytes, s.RxPackets, s.TxPackets, s.RxDropped + s.TxDropped);
+            if (attribute.Type == IfLink.IFLA_STATS64)
+                MemoryMarshal.TryRead(attribute.Value, out found.Stats);
         }
 
-        return counters is not null;
+        return true;
     }
 
     private LinkCounters? ReadCounters(NetworkNamespace netns, string alias)
     {
         using var socket = _connection.OpenIn(netns);
-        return socket
-            .Dump(
-                "ip -s link show",
-                LinkRequests.DumpWithCounters,
-                (NetlinkMessage message, out LinkCounters counters) => TryParse(message, alias, out counters)
-            )
-            .FirstOrDefault();
+        var links = socket.Dump<(ObservedLink Link, LinkStats)>("ip -s link", LinkRequests.DumpWithCounters, TryParse);
+        if (links.Find(l => l.Link.Alias == alias) is not ({ } link, var stats))
+            return null;
+        var drops = stats.RxDropped + stats.TxDropped + new LinkLimits(socket).CountDrops(link.Index);
+        return new(stats.RxBytes, stats.TxBytes, stats.RxPackets, stats.TxPackets, drops);
     }
 
     /// <summary>The first fields of struct rtnl_link_stats64.</summary>

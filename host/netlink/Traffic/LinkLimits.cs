@@ -22,6 +22,12 @@ internal sealed class LinkLimits
     /// <summary>Returns whether the link has a qdisc that can hold ingress filters.</summary>
     public bool HasIngress(int link) => _qdiscs.Exists(q => q.LinkIndex == link && q.IsIngress);
 
+    /// <summary>Counts the packets that the link's qdiscs have dropped. The root includes its children.</summary>
+    public long CountDrops(int link) =>
+        _qdiscs
+            .Where(q => q.LinkIndex == link && (q.IsIngress || q.Parent == TrafficControl.TC_H_ROOT))
+            .Sum(q => q.Drops);
+
     /// <returns>The limits that we installed on the link, or null if there are none.</returns>
     public Bandwidth? GetBandwidth(int link)
     {

@@ -6,6 +6,8 @@ namespace IpvlanActors.Netlink.Traffic;
 /// <param name="Egress">The qdisc's rate limit, or null unless ipvland created the qdisc.</param>
 internal sealed record QdiscReply(int LinkIndex, uint Parent, RateLimit? Egress)
 {
+    public uint Drops { get; init; }
+
     /// <summary>Whether it can hold ingress filters: an <c>ingress</c> or <c>clsact</c> qdisc.</summary>
     public bool IsIngress => Parent == TrafficControl.TC_H_INGRESS;
 
@@ -68,7 +70,7 @@ internal static class TbfMessages
         qdisc = null!;
         if (message.Type != TrafficControl.RTM_NEWQDISC || !message.TryReadHeader(out tcmsg header, out var attributes))
             return false;
-        var kind = "";
+        var (kind, drops) = ("", 0u);
         RateLimit? limit = null;
         while (attributes.Next(out var attribute))
         {
@@ -76,10 +78,16 @@ internal static class TbfMessages
                 kind = attribute.Text;
             else if (attribute.Type == TrafficControl.TCA_OPTIONS && kind == "tbf") // the kernel sends the kind first
                 limit = ReadLimit(attribute.Nested);
+            else if (attribute.Type == TrafficControl.TCA_STATS)
+                MemoryMarshal.TryRead(attribute.Value[12..], out drops); // struct tc_stats: bytes, packets, drops
         }
 
         var isOurs = header.tcm_parent == TrafficControl.TC_H_ROOT && header.tcm_handle == Handle;
-        qdisc = new(header.tcm_ifindex, header.tcm_parent, isOurs ? limit : null) { IsClsact = kind == "clsact" };
+        qdisc = new(header.tcm_ifindex, header.tcm_parent, isOurs ? limit : null)
+        {
+            IsClsact = kind == "clsact",
+            Drops = drops,
+        };
         return true;
     }
 

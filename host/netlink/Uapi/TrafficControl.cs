@@ -18,6 +18,7 @@ internal static class TrafficControl
 
     public const ushort TCA_KIND = 1;
     public const ushort TCA_OPTIONS = 2;
+    public const ushort TCA_STATS = 3;
     public const ushort TCA_CHAIN = 11;
 
     public const uint TC_H_ROOT = 0xFFFFFFFF;

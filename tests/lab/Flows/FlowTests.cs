@@ -67,7 +67,7 @@ public sealed class FlowTests(TwoHostCluster cluster) : ClusterTestBase<TwoHostC
         await H1.Ctl.RunChecked("network update -o policy=closed shop");
         Assert.Equal("AccessDenied", await Connect(web.Namespace.Path, "10.7.8.8:5432", ProtocolType.Udp));
         Assert.Matches($"\n{from} +{to} +5432/udp +denied ", await H2.Ctl.RunChecked($"flows --to {db.Name}"));
-        Assert.Contains("'bd' is no container", (await H2.Ctl.Run("flows --to bd")).Err, StringComparison.Ordinal);
+        Assert.Contains("is named 'bd'", (await H2.Ctl.Run("flows --to bd")).Err, StringComparison.Ordinal);
     }
 
     [NatFact]
@@ -129,6 +129,21 @@ public sealed class FlowTests(TwoHostCluster cluster) : ClusterTestBase<TwoHostC
         var report = await Read(H1, "--network pods");
         Assert.Equal([$"pods/{web.Name} pods/{db.Name} 80/tcp answered 1"], Describe(report));
         Assert.InRange(report.Flows[0].Bytes ?? 0, 200, 1000);
+    }
+
+    [NatFact]
+    public async Task Drops_include_those_by_a_bandwidth_limit()
+    {
+        await Cluster.CreateNetwork("--subnet 10.4.0.0/16 -o parent=eth0 -o nat=on slow");
+        var sender = await H1.RunContainer("slow");
+        var limited = await H1.RunContainer("slow --ip 10.4.0.9 --ingress-rate 100kbit");
+        await sender.AssertCanPing(limited);
+        using var socket = Open(sender.Namespace.Path, ProtocolType.Udp);
+
+        for (var n = 0; n < 1000; n++)
+            await socket.SendToAsync(new byte[1400], IPEndPoint.Parse("10.4.0.9:9"));
+
+        Assert.InRange((await H1.Ctl.Traffic()).Endpoints.Single(e => e.Name == limited.Name).Drops, 500, 1010);
     }
 
     private static async Task<FlowReport> Read(LabHost host, string filter = "") =>

@@ -123,6 +123,11 @@ public sealed class FlowListTests : IAsyncLifetime
             Denial("shop/web", Web1),
             Denial("shop/web", Web2),
             Denial("shop/former", Web2),
+            Denial("shop/web", Web1) with
+            {
+                To = "10.1.255.255",
+                Destination = "10.1.255.255",
+            },
             Denial("batch/nightly/job", Job) with
             {
                 Allowed = true,
@@ -146,6 +151,7 @@ public sealed class FlowListTests : IAsyncLifetime
     [InlineData("nightly", "", 12)]
     [InlineData("", "h2", 8)]
     [InlineData("any@internet", "web", 16)]
+    [InlineData("h1", "any", 15)]
     [InlineData("db", "", 0)]
     public void Filter_selects_by_any_name(string from, string to, long connections)
     {
@@ -167,7 +173,7 @@ public sealed class FlowListTests : IAsyncLifetime
     {
         var (_, refusal) = CreateBuilder().Build([], new HashSet<Ip>(), [], new("web", "bd", null));
 
-        Assert.StartsWith("to: 'bd' is no container", refusal?.Text, StringComparison.Ordinal);
+        Assert.StartsWith("to: no container", refusal?.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -201,7 +207,8 @@ public sealed class FlowListTests : IAsyncLifetime
         new(
             new(_input),
             address => _input.Endpoints.FirstOrDefault(e => e.Addresses[0].Address == address),
-            new Dictionary<Ip, string> { [I("10.0.0.2")] = "h2" }
+            new Dictionary<Ip, HostId> { [I("10.0.0.2")] = new(Guid.AllBitsSet) },
+            host => host == default ? "h1" : "h2"
         );
 
     private List<FlowDetail> Build(
