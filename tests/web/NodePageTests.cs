@@ -60,6 +60,25 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     }
 
     [BrowserFact]
+    public async Task Link_keeps_a_search_that_was_typed_just_before()
+    {
+        var page = await browser.Open(new(_listener.Link, "#search=old"));
+        await Expect(page.Locator("#tabs a")).ToHaveCountAsync(4);
+
+        await page.EvaluateAsync(
+            """
+            () => {
+              document.querySelector('#search').value = 'new';
+              document.querySelector('#search').dispatchEvent(new Event('input'));
+              document.querySelectorAll('#tabs a')[1].click();
+            }
+            """
+        );
+
+        Assert.Equal("#tab=networks&search=new", await page.EvaluateAsync<string>("location.hash"));
+    }
+
+    [BrowserFact]
     public async Task Search_finds_a_macvlan_container_by_its_MAC_address()
     {
         await _node.Create("lan", "10.1.0.0/24", ("parent", "eth0"), ("link", "macvlan"));

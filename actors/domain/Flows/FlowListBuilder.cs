@@ -25,6 +25,10 @@ public sealed class FlowListBuilder(
     private static readonly string[] States = ["denied", "audited", "answered", "unanswered"];
 
     private readonly Dictionary<Ip, End> _ends = [];
+    private readonly HashSet<Ip> _gateways =
+    [
+        .. compiler.Input.Networks.All.Values.SelectMany(AddressScopes.GetGateways),
+    ];
 
     /// <param name="tracked">The addresses of the containers for which every connection has been reported.</param>
     public (List<FlowDetail> Flows, Refusal? Refusal) Build(
@@ -163,6 +167,8 @@ public sealed class FlowListBuilder(
             };
         }
 
+        if (_gateways.Contains(address))
+            return new($"{address} (gateway)", address, []);
         string[] scopes = [.. compiler.Scopes.Match(Prefix.Single(address)).Select(s => s.Text)];
         return _ends[address] = hosts.TryGetValue(address, out var host)
             ? new($"{getHostName(host)} (host)", address, [getHostName(host), .. scopes])

@@ -36,17 +36,22 @@ internal static class TopRenderer
     private static IEnumerable<IRenderable> BuildSections(TopViewModel model, int height)
     {
         var problems = model.Node?.Problems ?? [];
-        var notices = Math.Min(problems.Count, 3) + Math.Min(model.TrafficGaps.Count, 1) + model.RecentEvents.Count;
+        var events = model.RecentEvents.TakeLast(height / 12).ToList();
+        var notices = Math.Min(problems.Count, 3) + Math.Min(model.TrafficGaps.Count, 1) + events.Count;
         var remainingLines = height - HeaderLines - notices - (Tables * TableOverheadLines);
         var (hosts, networks, routes) = (model.Hosts.ToList(), model.Networks.ToList(), model.Routes.ToList());
-        var rowsPerTable = Math.Max(1, remainingLines / Tables);
+
+        // The containers get half of the lines, and those that the other tables do not need.
+        var rowsPerTable = Math.Max(1, remainingLines / 6);
+        int[] counts = [hosts.Count, networks.Count, routes.Count];
+        var containerRows = remainingLines - counts.Sum(count => count > rowsPerTable ? rowsPerTable : count - 1);
 
         yield return new Markup(FormatHeader(model));
         yield return new Markup(FormatRates(model));
         foreach (var problem in problems.Take(3))
             yield return new Markup($"[red]{Escape(problem)}[/]") { Overflow = Overflow.Ellipsis };
         yield return Text.Empty;
-        yield return BuildTrafficTable(model.Traffic, rowsPerTable);
+        yield return BuildTrafficTable(model.Traffic, Math.Max(1, containerRows));
         if (model.TrafficGaps is [var gap, ..])
             yield return new Markup($"[yellow]{Escape(gap)}[/]") { Overflow = Overflow.Ellipsis };
         yield return Text.NewLine;
@@ -56,7 +61,7 @@ internal static class TopRenderer
         yield return Text.NewLine;
         yield return BuildRouteTable(routes, rowsPerTable);
         yield return Text.NewLine;
-        foreach (var e in model.RecentEvents)
+        foreach (var e in events)
         {
             yield return new Markup(
                 FormattableString.Invariant($"[grey]{e.At.UtcDateTime:HH:mm:ss}[/] {Escape(e.Name)} {Escape(e.Text)}")

@@ -110,10 +110,9 @@ public sealed class FlowReader : IFlowReader
     private static bool TryParse(NetlinkMessage message, out (ObservedLink Link, LinkStats Stats) found)
     {
         found = default;
-        if (
-            !LinkReplies.TryParse(message, out var reply) || !message.TryReadHeader(out ifinfomsg _, out var attributes)
-        )
+        if (!LinkReplies.TryParse(message, out var reply))
             return false;
+        message.TryReadHeader(out ifinfomsg _, out var attributes);
         found.Link = reply.Link;
         while (attributes.Next(out var attribute))
         {

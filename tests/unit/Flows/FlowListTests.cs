@@ -26,7 +26,7 @@ public sealed class FlowListTests : IAsyncLifetime
     {
         var node = await _host.Start();
         var shop = await node.Create("shop", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3"));
-        _batch = await node.Create("batch", "10.2.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3"));
+        _batch = await node.Create("batch", "10.2.0.0/16", ("parent", "eth0"), ("nat", "on"));
         _input = node.Context.ReadModels.Policy.GetInput() with
         {
             Endpoints =
@@ -167,6 +167,10 @@ public sealed class FlowListTests : IAsyncLifetime
         Assert.Equal(connections, Build(flows, new(from, to, null)).Sum(f => f.Connections));
         Assert.Equal(12, Build(flows, new("", "", _batch)).Sum(f => f.Connections));
     }
+
+    [Fact]
+    public void Gateway_of_a_private_network_is_marked() =>
+        Assert.Equal(["10.2.0.1 (gateway) batch/nightly/job"], Describe(Build([Flow("10.2.0.1", Job, 1, 1)])));
 
     [Fact]
     public void Unknown_name_is_refused()

@@ -28,7 +28,9 @@ const isBlocked = (flow) => flow.state === 'denied' || flow.state === 'audited';
 export function describeFlows(flows) {
   const connections = flows.reduce((sum, flow) => sum + flow.connections, 0);
   const bytes = flows.some((flow) => flow.bytes !== null) && flows.reduce((sum, flow) => sum + (flow.bytes ?? 0), 0);
-  const problems = new Set(flows.filter((flow) => flow.state !== 'answered').map((flow) => STATES[flow.state]));
+  const states = new Set(flows.map((flow) => flow.state));
+  const problems = [...states].filter((state) => state !== 'answered')
+    .map((state) => (states.size > 1 ? `${STATES[state]} for some clients` : STATES[state]));
   const sizes = connections > 0 ? [plural(connections, 'connection'), bytes !== false && formatBytes(bytes)] : [];
   return [...sizes, ...problems].filter(Boolean).join(', ');
 }
@@ -77,7 +79,7 @@ function drawMap(network, flows) {
     .sort((a, b) => getPosition(a) - getPosition(b) || getTarget(a[0]).localeCompare(getTarget(b[0])));
   const getY = (/** @type {number} */ index, /** @type {unknown[]} */ all) => ((index + 0.5) * 100) / all.length;
   const label = flows.map((flow) => `${flow.from} to ${getTarget(flow)}: ${describeFlows([flow])}`).join('; ');
-  return el('div', { class: 'card' }, el('h3', {}, network),
+  return el('div', { class: 'card' }, el('h3', {}, network || 'Other addresses'),
     el('div', { class: 'map', role: 'img', 'aria-label': label },
       el('div', { class: 'ends' }, sources.map((name) => el('div', { class: 'end' }, name))),
       el('div', { class: 'lines' }, drawLines(targets.flatMap((own, index) =>

@@ -42,7 +42,7 @@ export const drawAddresses = (endpoint) =>
 
 /** @param {Container} container */
 function drawPorts({ endpoints }) {
-  const ports = endpoints.flatMap((e) => e.ports);
+  const ports = [...new Set(endpoints.flatMap((e) => e.ports))]; // Docker gives them to each of its networks.
   return [codes(ports.slice(0, MAX_PORTS)), aside(ports.length > MAX_PORTS && 'and more')];
 }
 

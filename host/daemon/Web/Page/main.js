@@ -155,7 +155,10 @@ addEventListener('click', (event) => {
     byId(href.slice(1)).focus({ preventScroll: true });
     byId(href.slice(1)).scrollIntoView();
   } else {
-    go(href);
+    // The link was drawn before the last keys, if the user has only just typed them.
+    const target = new URLSearchParams(href.slice(1));
+    if ((target.get('search') ?? '') === getSelection().search) target.set('search', search.value);
+    go(`#${toQuery(Object.fromEntries(target))}`);
   }
 });
 addEventListener('keydown', (event) => {

@@ -38,7 +38,7 @@ function drawDenials({ denials, sources, gaps }, search) {
   return [
     table([
       ['From', (d) => d.from, 'name'],
-      ['To', (d) => (d.as ? `sends as ${d.as}` : [d.to, codes([d.port ?? ''])]), 'labelled'],
+      ['To', (d) => (d.as ? `sends as ${d.as}` : [d.to, ' ', codes([d.port ?? ''])]), 'labelled'],
       ['Verdict', drawVerdict, 'status'],
       ['Packets', (d) => formatCount(d.packets), 'labelled number'],
       ['Suggested rule', drawRemedy, 'line'],
