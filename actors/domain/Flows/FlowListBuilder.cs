@@ -22,6 +22,8 @@ public sealed class FlowListBuilder(
     /// <summary>More addresses outside the cluster than this, for one container and port, are summarised.</summary>
     public const int MaxOutside = 16;
 
+    private static readonly Prefix AllIpv4 = Prefix.Parse("0.0.0.0/0");
+
     private static readonly string[] States = ["denied", "audited", "answered", "unanswered"];
 
     private readonly Dictionary<Ip, End> _ends = [];
@@ -126,12 +128,17 @@ public sealed class FlowListBuilder(
                 : Resolve(address);
     }
 
-    /// <summary>Closed containers deny the broadcasts of an open network on their parent, which still work.</summary>
-    private bool IsOverheard(DenialDetail denial) =>
-        Ip.TryParse(denial.Source, out var source)
-        && findEndpoint(source) is { } sender
-        && !compiler.Input.Networks.Restricted.ContainsKey(sender.Network)
-        && sender.Addresses.Any(a => a.Address.IsV4 && a.PrefixLength < 31 && a.Prefix.Last.ToString() == denial.To);
+    /// <summary>Closed containers deny every broadcast on their parent, although it still reaches the others.</summary>
+    private bool IsOverheard(DenialDetail denial)
+    {
+        var networks = compiler.Input.Networks;
+        if (!Ip.TryParse(denial.Source, out var source) || !Ip.TryParse(denial.Destination, out var target))
+            return false;
+        var subnets = networks.All.Values.SelectMany(spec => spec.Subnets, (_, subnet) => subnet.Prefix);
+        var isBroadcast = target.IsV4 && subnets.Append(AllIpv4).Any(p => p.HostBits > 1 && p.Last == target);
+        var isFromClosed = findEndpoint(source) is { } sender && networks.Restricted.ContainsKey(sender.Network);
+        return (isBroadcast || target.IsMulticast) && !isFromClosed;
+    }
 
     /// <summary>A denial already names the container that had the address at its time, which may have left.</summary>
     private Row FromDenial(DenialDetail denial)

@@ -102,8 +102,8 @@ public sealed class FlowCollector(NodeContext node, Func<IFlowReader> openReader
 
     private static string DescribeGap(string network, bool isUntracked) =>
         isUntracked
-            ? $"the kernel does not track all connections in network {network}, so it shows only those with a "
-                + $"socket, without bytes. 'ipvlanctl network update {network} -o dns=on' starts the tracking."
+            ? $"the kernel does not track all connections in network {network}, so some may be missing "
+                + $"or have no bytes. 'ipvlanctl network update {network} -o dns=on' starts the tracking."
             : $"some connections in network {network} have no bytes, because they are older than the first request "
                 + "for flows, which starts the counting.";
 

@@ -46,7 +46,7 @@ public sealed class MetricsServerTests : IAsyncLifetime
         var reader = new FakeFlowReader { Counters = { ["/run/netns/c1"] = new(1, 2, 3, 4, 5) } };
         new FlowCollector(_node.Context, () => reader).Register();
         await _node.Create("shop", "10.1.0.0/24", ("parent", "eth0"));
-        var endpoint = await _node.Join("shop", _host.Container("c1"), "secret");
+        await _node.Join("shop", _host.Container("c1"), "secret");
         var daemon = CreateDaemon("127.0.0.1", _port);
         using var telemetry = new NodeTelemetry(daemon, daemon.Settings.ServesMetrics);
         await using var server = await MetricsServer.Start(daemon, telemetry);
@@ -54,8 +54,8 @@ public sealed class MetricsServerTests : IAsyncLifetime
 
         Assert.DoesNotContain("secret", await http.GetStringAsync("/metrics"), StringComparison.Ordinal);
         Assert.Contains(
-            "\nipvland_container_sent_bytes_total{ipvland_container=\"secret\",ipvland_network_display_name=\"shop\","
-                + $"ipvland_endpoint=\"{endpoint.Endpoint.Value}\"}} 2\n",
+            "\nipvland_container_sent_bytes_total"
+                + "{ipvland_container=\"secret\",ipvland_network_display_name=\"shop\"} 2\n",
             await http.GetStringAsync("/v1/traffic/metrics"),
             StringComparison.Ordinal
         );

@@ -123,6 +123,10 @@ public sealed class FlowListTests : IAsyncLifetime
             Denial("shop/web", Web1),
             Denial("shop/web", Web2),
             Denial("shop/former", Web2),
+            Denial("192.0.2.9", "192.0.2.9") with
+            {
+                Destination = "255.255.255.255",
+            },
             Denial("shop/web", Web1) with
             {
                 To = "10.1.255.255",

@@ -65,18 +65,17 @@ internal static class FlowApi
     private static string Format(TrafficReply reply)
     {
         var (text, culture) = (new StringBuilder(), CultureInfo.InvariantCulture);
-        var labels = reply
-            .Endpoints.Select(e =>
-                $"ipvland_container={Quote(e.Name)},ipvland_network_display_name={Quote(e.Network)},"
-                + $"ipvland_endpoint={Quote(e.Id)}"
-            )
-            .ToList();
+
+        // An endpoint's ID is no label, because each restart of a container would begin a new series.
+        var containers = reply.Endpoints.ToLookup(e =>
+            $"ipvland_container={Quote(e.Name)},ipvland_network_display_name={Quote(e.Network)}"
+        );
         foreach (var (name, help, get) in Counters)
         {
             var metric = $"ipvland_container_{name}_total";
             text.Append(culture, $"# HELP {metric} {help}\n# TYPE {metric} counter\n");
-            foreach (var (endpoint, label) in reply.Endpoints.Zip(labels))
-                text.Append(culture, $"{metric}{{{label}}} {get(endpoint)}\n");
+            foreach (var endpoints in containers)
+                text.Append(culture, $"{metric}{{{endpoints.Key}}} {endpoints.Sum(get)}\n");
         }
 
         foreach (var gap in reply.Gaps)
