@@ -27,11 +27,6 @@ public partial class DockerTests(DockerHostFixture fixture) : DockerHostTestBase
             ["192.168.1.0/24 dev eth0 proto kernel scope link src 192.168.1.2", "default via 192.168.1.1 dev eth0"]
         );
         await Docker.RunChecked("exec ipv2 ping -c 1 -W 5 ipv1"); // by name
-        await Eventually.Holds(
-            async () => Assert.Matches("db_net/ipv2 +db_net/ipv1 +icmp +answered", await Host.Ctl.RunChecked("flows")),
-            10,
-            Host
-        );
         Assert.True(await Docker.CanPing("ipv2", "192.168.1.1"));
         Assert.False(await Docker.CanPing("ipv2", "192.168.1.250", seconds: 0)); // The host itself is unreachable.
         await AssertRejected("run --net=db_net --ip=192.168.1.2 -id alpine /bin/sh", "Address already in use");

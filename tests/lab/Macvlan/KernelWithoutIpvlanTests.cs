@@ -12,10 +12,9 @@ public sealed class KernelWithoutIpvlanTests
     {
         var script = await File.ReadAllLinesAsync(Path.Combine(Machine.Repository, "host", "run"));
         var example = script
-            .Single(line => line.Contains("ipvlanctl network create", StringComparison.Ordinal))
-            .Split("network create ")[1]
-            .Replace("${PARENT:-eth0}", "eth0", StringComparison.Ordinal)
-            .Replace("$TYPE", "link=macvlan", StringComparison.Ordinal);
+            .Single(line => line.Contains("link=macvlan", StringComparison.Ordinal))
+            .Split('"')[1]
+            .Replace("${PARENT:-eth0}", "eth0", StringComparison.Ordinal);
         await using var underlay = await Underlay.Create(("host", ["192.168.1.250/24"]));
         await using var host = LabHost.On(underlay.Hosts[0], new("h1"));
         await host.Daemon.Start();
@@ -25,9 +24,9 @@ public sealed class KernelWithoutIpvlanTests
         Assert.Contains((await host.Ctl.Doctor()).Findings, f => f is { Check: "kernel", Level: "error" });
         await host.RemoveNetwork("lan");
 
-        await host.CreateNetwork(example);
+        await host.CreateNetwork($"{example} shop");
 
-        await (await host.RunContainer("ipnet110")).AssertCanPing(await host.RunContainer("ipnet110"));
+        await (await host.RunContainer("shop")).AssertCanPing(await host.RunContainer("shop"));
         Assert.Equal("ready", (await host.Ctl.Status()).State);
     }
 
