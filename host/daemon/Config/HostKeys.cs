@@ -87,8 +87,8 @@ internal static class HostKeys
             SettingTypes.Optional(SettingTypes.Address),
             defaultText: "",
             """
-            Address of a listener that serves only `/metrics`, without TLS or authentication. The metrics contain the
-            names of hosts and networks. If empty, the listener is disabled.
+            Address of a listener that serves only `/metrics` and `/v1/traffic/metrics`, without TLS or authentication.
+            They contain the names of hosts, networks and containers. If empty, the listener is disabled.
             """
         );
 

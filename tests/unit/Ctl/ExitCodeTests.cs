@@ -186,7 +186,7 @@ public class ExitCodeTests
     [InlineData(
         "",
         "missing command. Available commands: status, network, endpoint, policy, apply, compose, doctor, trace, "
-            + "whois, events, top, support-bundle, cluster, access, route, bgp, docker, journal, page, reload, "
+            + "flows, whois, events, top, support-bundle, cluster, access, route, bgp, docker, journal, page, reload, "
             + "uninstall, version, completions",
         "ipvlanctl"
     )]
