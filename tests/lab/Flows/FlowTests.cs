@@ -21,6 +21,10 @@ public sealed class FlowTests(TwoHostCluster cluster) : ClusterTestBase<TwoHostC
         using AddressEcho remote = new(db.Namespace.Path),
             local = new(sibling.Namespace.Path);
         await web.AssertCanPing(db);
+
+        // By default, the entry of one UDP exchange expires after 30 s, which a busy machine could reach.
+        foreach (var container in new[] { web, db })
+            await container.Namespace.SetSysctl("netfilter/nf_conntrack_udp_timeout", "600");
         foreach (var server in new[] { "10.7.8.8:80", "[fd07::88]:80", "10.7.9.9:80" })
             await Connect(web.Namespace.Path, server);
         await Connect(web.Namespace.Path, "10.7.8.8:80", ProtocolType.Udp);
