@@ -92,7 +92,7 @@ phase_agents() { IPVLAND_LAB_KERNELS=1 run_lab agents Enrolment.AgentTests; }
 
 phase_profiles() {
   LAB_MODULES+=" $PROFILE_MODULES" IPVLAND_LAB_KERNELS=1 \
-    run_lab profiles Nat.BridgeParentTests Policy.BridgePolicyTests Readme_works_on_a_virt
+    run_lab profiles BridgeParentTests BridgePolicyTests MacvlanBridgeTests Readme_works_on_a_virt
 }
 
 phase_profiles-slow() {

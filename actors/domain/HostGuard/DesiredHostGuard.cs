@@ -22,6 +22,14 @@ public sealed record DesiredHostGuard(SetHostGuard? Change) : IDesiredFeature
     public static bool IsGuarded(NetworkSpec? spec) =>
         spec is { IsRouted: true, IsIsolated: false, HasNat: false, HasHostAccess: false, Parents.InContainer: false };
 
+    /// <summary>Returns whether a macvlan network's parent is a bridge, or a VLAN on one.</summary>
+    public static bool HasMacvlanOnBridge(HostView view, ObservedKernel observed) =>
+        view.Networks.Values.Any(network =>
+            network is { Spec: { HasOwnMacs: true, HasNat: false, Parents.InContainer: false }, Parent: { } parent }
+            && observed.Link(parent.Base ?? parent.Name) is { } link
+            && (link.Kind == "vlan" ? observed.Link(link.ParentIndex) : link) is { Kind: "bridge" }
+        );
+
     public FeatureOps Diff(ObservedKernel observed, IReadOnlySet<LinkName> available) =>
         new() { BeforeParents = Change is null ? [] : [Change] };
 }
@@ -34,7 +42,10 @@ public sealed record SetHostGuard(ValueList<Prefix> Subnets, TunnelEndpoint? Tun
     /// <summary>The name of the table, in the <c>inet</c> family.</summary>
     public const string Table = "ipvland_host";
 
-    public bool IsEmpty => Subnets.IsEmpty && Tunnel is null;
+    /// <summary>Whether a macvlan link can make a bridge promiscuous, which endangers neighbour discovery.</summary>
+    public bool HasMacvlanOnBridge { get; init; }
+
+    public bool IsEmpty => Subnets.IsEmpty && Tunnel is null && !HasMacvlanOnBridge;
 
     public override string ToString() => $"nft {(IsEmpty ? "delete" : "add")} table inet {Table}";
 }

@@ -12,7 +12,10 @@ public sealed class HostGuardStep(NodeContext node, NetlinkWorkerPool netlink) :
     public override async Task Plan(ReconcilePlan plan)
     {
         var mayExist = !_guard.IsEmpty || plan.Observed.Tables.Contains(SetHostGuard.Table);
-        var guard = _guard = new(DesiredHostGuard.GetSubnets(plan.View), plan.Desired.Tunnels?.Self);
+        var guard = _guard = new(DesiredHostGuard.GetSubnets(plan.View), plan.Desired.Tunnels?.Self)
+        {
+            HasMacvlanOnBridge = DesiredHostGuard.HasMacvlanOnBridge(plan.View, plan.Observed),
+        };
         if (!mayExist && guard.IsEmpty)
             return;
         netlink.WatchTables();
@@ -22,9 +25,14 @@ public sealed class HostGuardStep(NodeContext node, NetlinkWorkerPool netlink) :
 
     public override IEnumerable<KernelOp> GetNetworkOps(NetworkSpec spec)
     {
-        if (!DesiredHostGuard.IsGuarded(spec))
+        var (view, observed) = (node.View.Current, node.ReadModels.Kernel.Current.Observed);
+        if (DesiredHostGuard.IsGuarded(spec))
+            _guard = _guard with { Subnets = DesiredHostGuard.GetSubnets(view) };
+        else if (spec.HasOwnMacs && DesiredHostGuard.HasMacvlanOnBridge(view, observed) != _guard.HasMacvlanOnBridge)
+            _guard = _guard with { HasMacvlanOnBridge = !_guard.HasMacvlanOnBridge };
+        else
             return [];
         netlink.WatchTables();
-        return [_guard = _guard with { Subnets = DesiredHostGuard.GetSubnets(node.View.Current) }];
+        return [_guard];
     }
 }

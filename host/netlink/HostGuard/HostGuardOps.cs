@@ -9,7 +9,8 @@ namespace IpvlanActors.Netlink.HostGuard;
 internal sealed class HostGuardOps(NetlinkConnection connection) : IHostGuardKernel
 {
     private const string Requirements =
-        "L3 networks and tunnels need the modules nf_tables and nft_fib_inet to keep containers from the hosts.";
+        "L3 networks and tunnels need the modules nf_tables and nft_fib_inet to keep containers from the hosts. "
+        + "A macvlan network on a bridge needs nf_tables and nft_ct.";
 
     private const uint ClientMark = 0x800000;
 
@@ -60,7 +61,22 @@ internal sealed class HostGuardOps(NetlinkConnection connection) : IHostGuardKer
             table.Chains["input"] = new(drops, new(NF_INET_LOCAL_IN, 0));
         if (guard.Tunnel is { } tunnel)
             CloseTunnelPort(table, tunnel);
+        if (guard.HasMacvlanOnBridge)
+            UntrackNeighbourDiscovery(table);
         return table;
+    }
+
+    /// <summary>
+    /// Conntrack marks neighbour and multicast listener discovery as untracked. On a promiscuous bridge, br_netfilter
+    /// removes that mark from multicast packets, so ufw and firewalld drop them as invalid, and the host becomes
+    /// unreachable over IPv6. This chain restores the mark before their chains run.
+    /// </summary>
+    private static void UntrackNeighbourDiscovery(NftTable table)
+    {
+        const byte ListenerQuery = 130;
+        const byte NeighbourAdvertisement = 136;
+        var rule = new RuleBuilder().Family(IpFamily.V6).Icmp6Types(ListenerQuery, NeighbourAdvertisement).Untrack();
+        table.Chains["neighbours"] = new([rule], new(NF_INET_LOCAL_IN, -300));
     }
 
     /// <summary>

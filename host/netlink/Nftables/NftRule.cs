@@ -159,6 +159,11 @@ internal sealed class RuleBuilder
         static byte[] Encode(ushort number) => [(byte)(number >> 8), (byte)number];
     }
 
+    public RuleBuilder Icmp6Types(byte first, byte last) =>
+        Meta(NFT_META_L4PROTO, PortRange.Icmp6)
+            .Add((ref w) => w.LoadPayload(NFT_PAYLOAD_TRANSPORT_HEADER, 0, 1))
+            .CompareRange([first], [last], isNegated: false);
+
     public RuleBuilder HasMark(uint mark) =>
         LoadConntrack(NFT_CT_MARK).Compare(NFT_CMP_EQ, BitConverter.GetBytes(mark));
 
@@ -339,6 +344,9 @@ internal sealed class RuleBuilder
         LoadAddress(NFT_REG_1, family, isSource: true);
         return Translate(NFT_NAT_SNAT, family, hasPort: false);
     }
+
+    /// <summary>Marks the packet as untracked, unless it belongs to a connection.</summary>
+    public NftRule Untrack() => Expression("notrack", static (ref _) => { }).Finish();
 
     public NftRule Masquerade() => Expression("masq", static (ref _) => { }).Finish();
 
