@@ -78,10 +78,21 @@ public sealed class DockerLeaseRecoveryTests(DockerHostFixture fixture) : Docker
         await Docker.Start();
 
         await Host.Daemon.Kill();
-        await Host.Daemon.Start();
-
-        await Host.WaitForStatus("(?s)^(?!.*cannot get a DHCP lease).*container web is stopped");
         await server.StartDnsmasq(DhcpRuntimeExamples.ServerOptions);
+
+        // Without containerd, the attempt neither succeeds nor fails.
+        await Docker.SetContainerdSuspended(true);
+        try
+        {
+            await Host.Daemon.Start();
+            await Host.WaitForStatus("container web is stopped");
+            Assert.DoesNotContain("failed to start container", Host.Daemon.Log, StringComparison.Ordinal);
+        }
+        finally
+        {
+            await Docker.SetContainerdSuspended(false);
+        }
+
         await Host.WaitForStatus("(?s)^(?!.*(lease-|web is stopped))");
         Assert.Equal("web", await Docker.RunChecked("ps --format {{.Names}}"));
     }
