@@ -78,16 +78,16 @@ internal static class TopRenderer
             return "waiting for ipvland";
         var state = model.IsStale ? "[yellow]unreachable, showing last known state[/]" : Colourize(node.State);
         return FormattableString.Invariant(
-            $"[bold]{Escape(node.Host)}[/]  {state}  incarnation {node.Incarnation}  {node.Problems.Count} problems"
+            $"[bold]{Escape(node.Host)}[/]  {state}  incarnation {node.Incarnation}  {Count(node.Problems, "problem")}"
         );
     }
 
+    private static string Count<T>(IEnumerable<T> items, string noun) =>
+        items.Count() is var count and not 1 ? $"{count} {noun}s" : $"1 {noun}";
+
     private static string FormatRates(TopViewModel model) =>
-        string.Create(
-            CultureInfo.InvariantCulture,
-            $"{model.Hosts.Count()} hosts  {model.Networks.Count()} networks  {model.Blocks.Count()} blocks  "
-                + $"{model.Endpoints.Count()} local endpoints  {model.Routes.Count()} routes   "
-        )
+        $"{Count(model.Hosts, "host")}  {Count(model.Networks, "network")}  {Count(model.Blocks, "block")}  "
+        + $"{Count(model.Endpoints, "local endpoint")}  {Count(model.Routes, "route")}   "
         + string.Create(
             CultureInfo.InvariantCulture,
             $"{model.GetRate():0.0} events/s  {model.GetRate("EndpointJoined"):0.0} joins/s  "

@@ -166,9 +166,9 @@ public class EventsTests
         foreach (
             var expected in (string[])
                 [
-                    "h1  degraded  incarnation 3  1 problems",
+                    "h1  degraded  incarnation 3  1 problem",
                     "eth0 [is] down?[2J",
-                    "1 hosts  1 networks",
+                    "1 host  1 network  ",
                     "unreachable",
                     "db_net",
                     "10.1.0.0/16",

@@ -103,8 +103,11 @@ public class CommandReferenceTests
         await process.WaitForExitAsync();
         Assert.Equal(0, process.ExitCode);
 
-        List<Section> sections = [new(string.Join(' ', words.Prepend("ipvland")), $"```text\n{help}\n```")];
-        var commands = help.Split("\nCommands:").ElementAtOrDefault(1) ?? "";
+        // Each listed command gets a section of its own, and every command has --help.
+        var parts = help.Split("\nCommands:");
+        var text = Regex.Replace(parts[0], @"^Description:\n|(\n\nOptions:(?=\n.*\n?\z))?\n  -\?, .*", "").TrimEnd();
+        List<Section> sections = [new(string.Join(' ', words.Prepend("ipvland")), $"```text\n{text}\n```")];
+        var commands = parts.ElementAtOrDefault(1) ?? "";
         foreach (var name in Regex.Matches(commands, @"\n  ([a-z-]+)").Select(m => m.Groups[1].Value))
             sections.AddRange(await DescribeDaemon([.. words, name]));
         return sections;

@@ -251,7 +251,7 @@ internal sealed class DockerObserver(
         catch (Exception e)
         {
             if (!stop.IsCancellationRequested && Interlocked.Exchange(ref _lastError, e.Message) != e.Message)
-                log.Info("failed to read container names from dockerd: {Cause}", e.Message);
+                log.Info("a request to dockerd failed: {Cause}", e.Message);
             return false;
         }
     }
