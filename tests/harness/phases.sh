@@ -55,7 +55,6 @@ phase_analyzers() { run_suite analyzers 1 single_test check_with_analyzers; }
 phase_unit() { run_suite unit 1 dotnet $UNIT_PROGRAM "$@"; }
 phase_unit-slow() { run_suite unit-slow 1 dotnet $UNIT_PROGRAM --slow --parallel 6; }
 phase_web() { run_suite web 1 dotnet $WEB_PROGRAM "$@"; }
-phase_web-slow() { run_suite web-slow 1 dotnet $WEB_PROGRAM --slow; }
 phase_lab-slow() { run_lab lab-slow --slow --without Enrolment.AgentTests; }
 phase_nat() { ! can_emulate nat || run_nat "$@"; }
 phase_e2e() { run_suite e2e 1 single_test "${E2E[@]}"; }

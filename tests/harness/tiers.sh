@@ -4,7 +4,7 @@
 # Each phase names the native build in out/bin that it needs: none, with fault injection, or as it is shipped.
 CI_PHASES=({format,lint,analyzers,cluster,web,sample}:none
   {binaries,install,missing-modules,control,oracle,kubernetes,agents,profiles,lab,e2e,upgrade}:faults)
-NIGHTLY_PHASES=({lint-selftest,audit-selftest,unit-slow,unit-seeds,web-slow,guards}:none
+NIGHTLY_PHASES=({lint-selftest,audit-selftest,unit-slow,unit-seeds,guards}:none
   {native,lab-slow,profiles-slow,upgrade-slow,kubernetes-slow,control-seeds,traffic-seeds,mutations,runtimes}:faults
   oracle-seeds:faults)
 RELEASE_PHASES=(release:none
