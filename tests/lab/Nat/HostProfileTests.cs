@@ -47,7 +47,7 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
         {
             await host.WaitForCondition("firewall");
             var condition = (await host.Ctl.Status()).Conditions.Single(c => c.Code == "firewall");
-            await Administer(host, Command().Match(condition.Advice).Groups[1].Value);
+            await Administer(host, string.Join('\n', Command().Matches(condition.Advice).Select(m => m.Groups[1])));
         }
 
         await AssertTraffic(web, db);
@@ -135,6 +135,6 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
         return $"{settings["Networks"]!["shop_default"]!["IPAddress"]}";
     }
 
-    [GeneratedRegex("run '([^']+)'")]
+    [GeneratedRegex("'(nft [^']+)'")]
     private static partial Regex Command();
 }
