@@ -50,6 +50,16 @@ internal sealed class ComposeEngine(CliEnvironment environment)
     public async Task<string> Read(params IEnumerable<string> arguments)
     {
         var (code, output, errors) = await Capture(arguments);
+
+        // Without the plugin, Docker rejects Compose's options as its own.
+        if (code != ExitCode.Success && !IsPodman && await TryRead("compose", "version") is null)
+        {
+            throw ComposeException.Refuse(
+                "'docker compose version' fails. Install Docker's Compose plugin, version 2 or later. "
+                    + "The separate program docker-compose 1 does not work."
+            );
+        }
+
         await environment.Error.WriteAsync(errors);
         ComposeException.ThrowIfFailed(code);
         return output;
