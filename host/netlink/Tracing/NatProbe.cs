@@ -13,7 +13,7 @@ public static class NatProbe
     private static readonly ushort[] RouterPorts = [80, 443];
 
     /// <summary>Connects from a container to its peer, on a port that answers the host.</summary>
-    /// <returns>Null if the container is gone, or the peer does not answer the host.</returns>
+    /// <returns>Null if the container is gone or uses another link, or the peer does not answer the host.</returns>
     public static NatProbeResult? ConnectOut(InspectedEndpoint endpoint)
     {
         using var connection = new NetlinkConnection();
@@ -21,6 +21,7 @@ public static class NatProbe
         var servers = RouterPorts.Select(port => new SocketEnd(endpoint.Peer, port));
         if (
             container is null
+            || UsesOtherLink()
             || servers.FirstOrDefault(s => ConnectFromHost(s, 0) != PortState.NoResponse) is not { Port: > 0 } server
         )
         {
@@ -31,6 +32,15 @@ public static class NatProbe
         return Trace(connection, server.Address.Family, port =>
             TcpProbe.Connect(socket, endpoint.Address, server.ToEndPoint(), port)
         );
+
+        // Another driver's network, such as Docker's bridge, may have the default route, and would drop the source.
+        bool UsesOtherLink()
+        {
+            using var routing = connection.OpenIn(container.Namespace);
+            return new SelectedRoutes(routing).Find(endpoint.Peer, endpoint.Address, link: 0)
+                    is { Discards: false } route
+                && route.Device != container.Link.Name.Value;
+        }
     }
 
     /// <summary>Connects from the host to a published port.</summary>

@@ -47,7 +47,7 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
         return findings;
     }
 
-    /// <summary>Otherwise the probe may follow another network's default route, which drops its source.</summary>
+    /// <summary>Selects a container whose default route is likely to be in this network.</summary>
     private bool IsOnlyWayOut(EndpointState endpoint) =>
         !view.Endpoints.Values.Any(other =>
             other.IsJoined
@@ -93,7 +93,9 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
         {
             return probe() switch
             {
-                null => CheckResult.Passed($"TCP {path} not checked: no reply to the host, or a link is missing"),
+                null => CheckResult.Passed(
+                    $"TCP {path} not checked: the host gets no reply either, or the container does not use this link"
+                ),
                 { IsAnswered: true, IsRefused: true } => CheckResult.Passed($"TCP {path} {refused}"),
                 { IsAnswered: true } => CheckResult.Passed($"TCP {path} works"),
                 { DroppedBy: { } rule } => CheckResult.Warning(
