@@ -78,21 +78,13 @@ public sealed class DockerLeaseRecoveryTests(DockerHostFixture fixture) : Docker
         await Docker.Start();
 
         await Host.Daemon.Kill();
+        await Host.Daemon.Start();
+
+        // The attempt lasts only 9 s. The log records whether the condition was raised before it failed.
+        await Host.WaitForStatus("cannot get a DHCP lease");
+        var log = Host.Daemon.Log.Split("=== start")[^1];
+        Assert.Contains("container web is stopped", log.Split("cannot get a DHCP lease")[0], StringComparison.Ordinal);
         await server.StartDnsmasq(DhcpRuntimeExamples.ServerOptions);
-
-        // Without containerd, the attempt neither succeeds nor fails.
-        await Docker.SetContainerdSuspended(true);
-        try
-        {
-            await Host.Daemon.Start();
-            await Host.WaitForStatus("container web is stopped");
-            Assert.DoesNotContain("failed to start container", Host.Daemon.Log, StringComparison.Ordinal);
-        }
-        finally
-        {
-            await Docker.SetContainerdSuspended(false);
-        }
-
         await Host.WaitForStatus("(?s)^(?!.*(lease-|web is stopped))");
         Assert.Equal("web", await Docker.RunChecked("ps --format {{.Names}}"));
     }
