@@ -72,9 +72,10 @@ public sealed class MacvlanDockerTests(DockerHostFixture fixture) : DockerHostTe
     [InlineData("--subnet=192.168.50.0/24 --gateway=192.168.50.1 -o parent=eth0.50")]
     [InlineData(
         "--subnet=192.168.216.0/24 --subnet=192.168.218.0/24 --gateway=192.168.216.1 --gateway=192.168.218.1 "
-            + "--ipv6 --subnet=2001:db8:abc8::/64 --gateway=2001:db8:abc8::10 -o parent=eth0.218"
+            + "--ipv6 --subnet=2001:db8:abc8::/64 --gateway=2001:db8:abc8::10 -o parent=eth0.218",
+        "192.168.218" // Docker's client sends the subnets in random order.
     )]
-    public async Task Documented_network_matches_the_built_in_driver(string options)
+    public async Task Documented_network_matches_the_built_in_driver(string options, string? subnet = null)
     {
         var builtIn = await Describe("-d macvlan");
 
@@ -83,8 +84,12 @@ public sealed class MacvlanDockerTests(DockerHostFixture fixture) : DockerHostTe
         async Task<IReadOnlyList<string>> Describe(string driver)
         {
             await Docker.RunChecked($"network create {driver} {options} -o macvlan_mode=bridge lan");
-            await Docker.RunChecked($"run -d --net=lan --name=c1 {Shell}");
-            await Docker.RunChecked($"run -d --net=lan --name=c2 {Shell}");
+            foreach (var number in new[] { 1, 2 })
+            {
+                var address = subnet is null ? "" : $" --ip={subnet}.1{number}";
+                await Docker.RunChecked($"run -d --net=lan --name=c{number}{address} {Shell}");
+            }
+
             Assert.NotEqual(await Docker.GetMac("c1"), await Docker.GetMac("c2"));
             Assert.True(
                 await Docker.CanPing("c1", (await Docker.Snapshot("c2")).Link("eth0").GlobalAddresses[0].Split('/')[0])

@@ -130,7 +130,6 @@ public sealed class ReferenceIpv6DockerTests(DockerHostFixture fixture) : Docker
     [DockerFact]
     public async Task Docker_definitions_give_the_addresses_of_its_own_drivers()
     {
-        using var advertiser = await Router.StartAdvertising(Host);
         (string Network, string Container)[] variants =
         [
             ("", ""),
@@ -147,6 +146,9 @@ public sealed class ReferenceIpv6DockerTests(DockerHostFixture fixture) : Docker
                     $"network create -d {driver} --subnet=192.168.1.0/24 {variant.Network}-o parent=eth0 lan"
                 );
                 await Docker.RunChecked($"run -di --net=lan --name=web --ip=192.168.1.77 {options}alpine /bin/sh");
+
+                // dockerd fails to start a container that gets an advertised default route before dockerd's own.
+                using var advertiser = await Router.StartAdvertising(Host);
                 var addresses = await LanIpv6Support.Describe(() => Docker.Snapshot("web"), variant != ("", ""));
                 descriptions.Add($"{link} {variant} {addresses}");
                 await Docker.RunChecked("rm -f web");
