@@ -335,7 +335,7 @@ internal sealed partial class ScheduleRun
     private async Task<IEnumerable<Violation>> FindFalseAlarms(FaultyHost host)
     {
         var complaints = GetComplaints(await host.Ctl.Status())
-            .Where(text => !IsTrueFilterGap(text))
+            .Where(text => !IsTrueFilterGap(text) && !IsTrueStrictFilter(text))
             .Select(text => $"status of {host.Name}: {text}")
             .ToList();
         var formerHosts = _machines.Where(m => !m.IsMember).Select(m => m.Lab.Address).ToList(); // still in the files
@@ -346,7 +346,7 @@ internal sealed partial class ScheduleRun
                 where finding is { Level: not "ok", Check: not ("kernel" or "local-mtu"), Code: not "default-route" }
                 where !IsTrueVacancy($"{finding.Code}: {finding.Text}") && !IsTrueMissingReturnRoute(finding.Text)
                 where !IsTrueFilterGap($"{finding.Code}: {finding.Text}") && !IsTrueMissingGateway(finding.Text)
-                where !IsTrueIpv6Refusal(finding.Text)
+                where !IsTrueIpv6Refusal(finding.Text) && !IsTrueStrictFilter(finding.Text)
                 where !finding.Text.Contains("This kernel has no", StringComparison.Ordinal)
                 where
                     !(
@@ -363,6 +363,12 @@ internal sealed partial class ScheduleRun
     /// <summary>A host keeps reporting that filters were missing during a firewall reload.</summary>
     private bool IsTrueFilterGap(string text) =>
         text.StartsWith("policy-restored:", StringComparison.Ordinal) && HasRun(Act.Reload);
+
+    /// <summary>A host with a strict reverse path filter warns about containers in several networks.</summary>
+    private bool IsTrueStrictFilter(string text) =>
+        text.Contains("new containers inherit net.ipv4.conf.all.rp_filter", StringComparison.Ordinal)
+        && _schedule.Has(Traits.StrictPaths)
+        && HasRun(Act.Connect);
 
     /// <summary>The lab's routers have no routes to containers.</summary>
     private bool IsTrueMissingReturnRoute(string text) =>
