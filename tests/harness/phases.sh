@@ -91,11 +91,11 @@ phase_agents() { IPVLAND_LAB_KERNELS=1 run_lab agents Enrolment.AgentTests; }
 
 phase_profiles() {
   LAB_MODULES+=" $PROFILE_MODULES" IPVLAND_LAB_KERNELS=1 \
-    run_lab profiles BridgeParentTests BridgePolicyTests MacvlanBridgeTests Readme_works_on_a_virt
+    run_lab profiles BridgeParentTests BridgePolicyTests Readme_works_on_a_virt
 }
 
 phase_profiles-slow() {
-  LAB_MODULES+=" $PROFILE_MODULES" IPVLAND_LAB_KERNELS=1 run_lab profiles-slow Nat.HostProfileTests
+  LAB_MODULES+=" $PROFILE_MODULES" IPVLAND_LAB_KERNELS=1 run_lab profiles-slow HostProfileTests MacvlanBridgeTests
 }
 
 # In a tier, the excluded tests have phases of their own.
@@ -175,7 +175,7 @@ run_nat_scenario() {
 
 phase_docker-20() {
   if [[ $(/usr/sbin/dockerd --version 2>&1) = *" 20.10."* ]]; then
-    LAB_PATH=/usr/sbin:/usr/bin:$SYSTEM_PATH run_lab docker-20 --without Docker.Long Docker
+    LAB_PATH=/usr/sbin:/usr/bin:$LAB_PATH run_lab docker-20 --without Docker.Long Docker
   else
     skip_suite docker-20 "Docker 20.10 is available only on Debian 12"
   fi

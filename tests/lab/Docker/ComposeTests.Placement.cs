@@ -39,8 +39,10 @@ public sealed partial class ComposeTests
         );
         await Eventually.Holds(() => Dockers[1].RunCompose("exec -T web ping -c 1 -W 5 postgres"), 20, Hosts);
         await AssertNamesOfTheProject();
-        var plain = await Assert.ThrowsAsync<LabException>(() => Dockers[1].RunCompose("up -d"));
-        Assert.True(plain.Message.Contains("run ipvlanctl compose instead", StringComparison.Ordinal), plain.Message);
+        string[] up = [Dockerd.Client, "compose", "-p", "shop", "-f", Dockers[1].ComposeFile, "up", "-d"];
+        var plain = await Shell.Run("env", [.. Dockers[1].PrepareClient(GetDriver(H2)), .. up], seconds: 60);
+        Assert.NotEqual(0, plain.ExitCode);
+        Assert.True(plain.Err.Contains("run ipvlanctl compose instead", StringComparison.Ordinal), plain.Err);
 
         // After a prune, only the daemon stands between Compose 5 and a second copy.
         await Dockers[1].RunChecked("rm shop-db-1");

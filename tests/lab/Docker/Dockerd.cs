@@ -167,9 +167,14 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
     {
         var plugin = Path.Combine(Directory.CreateDirectory($"{_folder}/client/cli-plugins").FullName, Compose);
         var programs = Environment.GetEnvironmentVariable("PATH")!.Split(':').Select(d => Path.Combine(d, Compose));
+
+        // Debian 12's docker-compose is version 1, which is no plugin.
+        var source = programs.First(p => new FileInfo(p).LinkTarget is { } target && IsPlugin(target));
         if (!File.Exists(plugin))
-            File.CreateSymbolicLink(plugin, programs.First(File.Exists));
+            File.CreateSymbolicLink(plugin, source);
         return [$"DOCKER_HOST=unix://{Socket}", $"DOCKER_CONFIG={_folder}/client", $"IPVLAND_DOCKER_DRIVER={driver}"];
+
+        static bool IsPlugin(string path) => path.Contains("/cli-plugins/", StringComparison.Ordinal);
     }
 
     /// <summary>Runs <c>ipvlanctl compose</c> with <see cref="ComposeFile"/>.</summary>
