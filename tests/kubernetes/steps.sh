@@ -124,6 +124,13 @@ expect_last_node() {
 
 has_taint() { kubectl get node "$1" --output 'jsonpath={.spec.taints[*].key}' | grep -w "node.kubernetes.io/$2"; }
 
+# in_pod NODE POD COMMAND...: runs one of the machine's programs in the pod's network namespace.
+in_pod() {
+  local sandbox
+  sandbox=$(ctl "$1" endpoint inspect "default/$2" --format json | jq -er '.. | .sandbox? // empty')
+  on "$1" nsenter --net="$sandbox" "${@:3}"
+}
+
 # Prints the directory with the previous release's manifest and chart.
 previous_installation() { echo "$(tests/upgrade/previous --source)/host/kubernetes"; }
 
