@@ -35,7 +35,7 @@ public sealed class SystemdTests
         ipvlanctl doctor --format json > findings || [ -s findings ]
         fails grep address-probe-failed findings
         ipvlanctl endpoint inspect web | grep joined
-        ipvlanctl doctor | grep "links are supported"
+        ipvlanctl doctor | grep "supported links: ipvlan"
         ip netns del web
         while ipvlanctl endpoint ls | grep web; do sleep 0.1; done
 

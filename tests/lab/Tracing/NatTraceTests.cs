@@ -60,7 +60,7 @@ public sealed partial class NatTraceTests : OwnClusterTestBase
         AssertBroken(await Trace(Web, Db, 81), "firewall", "DOCKER-USER");
 
         await H2.Namespace.Tc("qdisc replace dev eth0 clsact");
-        await H2.Namespace.Tc($"filter add dev eth0 egress pref 5 protocol ip u32 match ip dst {Web} action drop");
+        await H2.Namespace.Tc($"filter add dev eth0 egress pref 5 protocol ip flower dst_ip {Web} action drop");
         AssertBroken(await Trace(Web, Db), "return-path", "replies, but they do not leave h2");
     }
 
