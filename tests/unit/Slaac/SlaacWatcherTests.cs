@@ -134,11 +134,13 @@ public sealed class SlaacWatcherTests
         Assert.Single(_links.Configured);
     }
 
-    [Fact]
-    public void Link_gets_a_unique_secret_if_it_has_carrier_but_no_address()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Link_gets_a_unique_secret_if_it_has_carrier_but_no_link_local_address(bool isAdvertised)
     {
         _view = _view.With(Endpoint('1'), Joined());
-        _links.Link = new(Nsid, []) { IsUp = true, HasIpv6 = true };
+        _links.Link = new(Nsid, isAdvertised ? [Global] : []) { IsUp = true, HasIpv6 = true };
         Run(600);
         Assert.Empty(_links.Configured);
 

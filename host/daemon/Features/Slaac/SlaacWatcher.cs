@@ -156,8 +156,9 @@ internal sealed class SlaacWatcher(ISlaacLinks links, Func<RecordSlaacCommand, b
             links.Configure(state.Sandbox!, alias, settings, overwrite: false);
             (endpoint.Stage, endpoint.ReadySince) = (SetupStage.NeedsAddress, null);
         }
-        else if (!link.Addresses.IsEmpty)
+        else if (link.Addresses.Any(a => a.IsPermanent || a.Address.Address.IsLinkLocal))
         {
+            // An advertised address proves nothing, because the kernel adds it without consulting ipvlan.
             endpoint.Stage = SetupStage.Done;
         }
         else if (link is not { HasIpv6: true, HasCarrier: true })
