@@ -15,7 +15,7 @@ from work import told
 
 SAMPLES = 100
 MARKS = (0, 100, 1_000, 2_400, 10_000)
-PATIENCE_MS = 100  # of processor time: where one network takes more than this, nobody waits for thousands more
+PATIENCE_MS = 20  # If one network takes longer, creating thousands more would exceed the time limit.
 FULL = 200  # endpoints in one network
 results = Results()
 
@@ -54,7 +54,7 @@ def networks(name, system, path, most):
         took = measured(system, path, [create(n) for n in range(there, there + SAMPLES)])
         there += SAMPLES
         results.add("create", name, held=mark, rss_mib=system.resident(1), **took)
-        if took["core_ms"] > PATIENCE_MS:
+        if took["p50_ms"] > PATIENCE_MS:
             break
     return there
 
