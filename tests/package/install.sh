@@ -180,6 +180,23 @@ test_debian_package_keeps_the_data_when_it_is_purged() {
   [ ! -e $CONFIG ]
 }
 
+test_archive_stops_while_a_purge_of_1_2_would_delete_its_data() {
+  mkdir -p old/DEBIAN
+  printf '%s\n' 'Package: ipvland' 'Version: 1.2.0' 'Architecture: all' 'Maintainer: -' 'Description: -' > old/DEBIAN/control
+  printf '%s\n' '#!/bin/sh' '[ "$1" != purge ] || rm -rf /var/lib/ipvland /run/ipvland' > old/DEBIAN/postrm
+  chmod +x old/DEBIAN/postrm
+  dpkg-deb --build old old.deb && dpkg --install old.deb && dpkg --remove ipvland
+  unpack
+  expect_failure "Run 'rm /var/lib/dpkg/info/ipvland.postrm'" "$ARCHIVE/install"
+  prints '' service_calls
+
+  rm /var/lib/dpkg/info/ipvland.postrm
+  "$ARCHIVE/install"
+  expect_working_daemon /etc/systemd/system/ipvland.service
+  dpkg --purge ipvland
+  [ -e /var/lib/ipvland/journal.db ]
+}
+
 test_rpm_stops_while_a_certificate_has_no_role() {
   local rpm=(rpm --dbpath /tmp/rpmdb --nodeps --define "_install_script_path $PATH")
   "${rpm[@]}" --install $FILES/ipvland.rpm
