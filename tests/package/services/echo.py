@@ -13,6 +13,7 @@ def serve(netns):
     with inside(netns):
         tcp = socket.create_server(("::", 80), family=socket.AF_INET6, dualstack_ipv6=True)
         udp = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
+    udp.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_RECVPKTINFO, 1)
     udp.bind(("::", 80))
 
     def describe(peer):
@@ -29,9 +30,10 @@ def serve(netns):
 
     def serve_udp():
         while True:
-            _, peer = udp.recvfrom(1)
+            # A node would otherwise reply to its own pod from the gateway address, which the pod did not query.
+            _, [(level, kind, info)], _, peer = udp.recvmsg(1, 64)
             with contextlib.suppress(OSError):
-                udp.sendto(describe(peer), peer)
+                udp.sendmsg([describe(peer)], [(level, kind, info[:16] + bytes(4))], 0, peer)
 
     for loop in serve_tcp, serve_udp:
         threading.Thread(target=loop, daemon=True).start()

@@ -67,7 +67,8 @@ def assert_paths(paths):
              for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM)]
     with ThreadPoolExecutor(12) as pool:
         mismatches = [text for text in pool.map(find_mismatch, cases) if text]
-    report(f"{len(cases) - len(mismatches)} of {len(cases)} queries have the expected reply")
+    report(f"{len(cases) - len(mismatches)} of {len(cases)} queries have the expected reply"
+           + "".join(f"; {text}" for text in mismatches[:2]))
     assert not mismatches, "\n".join(mismatches)
 
 
