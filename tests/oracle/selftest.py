@@ -27,7 +27,7 @@ EXPECTED = [
     "lan -> host 8000/tcp of c0 over IPv4: bridge: c0 from lan; single: nothing",
     "lan -> host 8001/udp of c0 over IPv4: bridge: nothing; single: c0 from lan",
     "c0 -> internet 80/udp over IPv4: bridge: lan from host; single: lan from host/second",
-    "vpn -> c0/front 81/tcp over IPv4: single: nothing; spread: c0 from h1",
+    "vpn -> c0/front 81/tcp over IPv4: single: nothing; spread: c0 from host",
     "c2 queries A db: single: c1/back; spread: no name",
 ]
 
