@@ -175,7 +175,12 @@ test_debian_package_stops_while_a_certificate_has_no_role() {
 test_debian_package_keeps_the_data_when_it_is_purged() {
   dpkg --install --no-triggers --force-confmiss,confnew,downgrade,unsafe-io $FILES/ipvland.deb
   install -D /dev/null /var/lib/ipvland/journal.db
+  # As after a switch to the archive.
+  install -D /dev/null /etc/systemd/system/ipvland.service
+  mkdir -p /etc/systemd/system/multi-user.target.wants
+  ln -sf ../ipvland.service /etc/systemd/system/multi-user.target.wants/
   contains 'remain in /var/lib/ipvland' dpkg --purge --no-triggers ipvland
+  [ -e /etc/systemd/system/multi-user.target.wants/ipvland.service ]
   [ -e /var/lib/ipvland/journal.db ]
   [ ! -e $CONFIG ]
 }
