@@ -90,11 +90,15 @@ internal sealed class NftReader(NetlinkSocket socket, byte family, string table)
         foreach (var name in Dump(NFT_MSG_GETCHAIN, a => Find(a, NFTA_CHAIN_NAME).Text))
             result.Chains[name] = new([.. rules[name]]);
         foreach (var (name, isDynamic, _) in ReadSets())
-            result.Sets[name] = new(default, default, isDynamic ? [] : [.. ReadElements(name, ToElement)]);
+            result.Sets[name] = new(default, default, isDynamic ? [] : [.. ReadElements(name, ToElement, IsComplete)]);
         return result;
+
+        // Each part of a dump skips the number of elements that were already sent. The kernel resizes a hash table in
+        // the background, which changes their order, so the dump then repeats one element for each that it omits.
+        static bool IsComplete(IEnumerable<NftElement> elements) => elements.All(new HashSet<NftElement>().Add);
     }
 
-    /// <summary>Returns the elements of all sets that the kernel fills.</summary>
+    /// <summary>Returns the elements of all sets that the kernel fills. A growing set may be incomplete.</summary>
     /// <param name="started">The timestamp to which the idle times refer, because reading takes a while.</param>
     public IEnumerable<(string Name, List<(byte[] Key, long Packets, TimeSpan Idle)> Elements)> ReadRecords(
         long started
@@ -103,10 +107,11 @@ internal sealed class NftReader(NetlinkSocket socket, byte family, string table)
         foreach (var (name, _, timeout) in ReadSets().Where(set => set.IsDynamic))
         {
             var lifetime = timeout - (long)TimeProvider.System.GetElapsedTime(started).TotalMilliseconds;
-            yield return (name, [.. ReadElements(name, a => ToRecord(a, lifetime))]);
+            var records = ReadElements(name, a => ToRecord(a, lifetime));
+            yield return (name, [.. records.DistinctBy(record => Octets.Wrap(record.Key))]);
         }
 
-        static (byte[], long, TimeSpan) ToRecord(AttributeReader element, long lifetime) =>
+        static (byte[] Key, long, TimeSpan) ToRecord(AttributeReader element, long lifetime) =>
             (
                 Find(Find(element, NFTA_SET_ELEM_KEY).Nested, NFTA_DATA_VALUE).Value.ToArray(),
                 ToLong(
@@ -125,7 +130,7 @@ internal sealed class NftReader(NetlinkSocket socket, byte family, string table)
             )
         );
 
-    private IEnumerable<T> ReadElements<T>(string set, Parser<T> parse) =>
+    private IEnumerable<T> ReadElements<T>(string set, Parser<T> parse, Predicate<IEnumerable<T>>? isComplete = null) =>
         Dump(
                 NFT_MSG_GETSETELEM,
                 attributes =>
@@ -135,12 +140,13 @@ internal sealed class NftReader(NetlinkSocket socket, byte family, string table)
                         elements.Add(parse(element.Nested));
                     return elements;
                 },
-                set
+                set,
+                parts => isComplete?.Invoke(parts.SelectMany(elements => elements)) != false
             )
             .SelectMany(elements => elements);
 
-    private List<T> Dump<T>(ushort type, Parser<T> parse, string? set = null) =>
-        socket.Dump($"nft list table {table}", Request(type, Nl.NLM_F_DUMP, set), Parse(parse));
+    private List<T> Dump<T>(ushort type, Parser<T> parse, string? set = null, Predicate<List<T>>? isComplete = null) =>
+        socket.Dump($"nft list table {table}", Request(type, Nl.NLM_F_DUMP, set), Parse(parse), isComplete);
 
     private Request Request(ushort type, int flags, string? set = null) =>
         (ref writer, sequence) =>

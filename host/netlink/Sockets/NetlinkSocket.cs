@@ -193,7 +193,8 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
     }
 
     /// <summary>Dumps a table, and restarts if it changes during the dump (NLM_F_DUMP_INTR).</summary>
-    public List<T> Dump<T>(string operation, Request request, Parse<T> parse)
+    /// <param name="isComplete">Detects the changes that the kernel does not flag.</param>
+    public List<T> Dump<T>(string operation, Request request, Parse<T> parse, Predicate<List<T>>? isComplete = null)
     {
         var items = new List<T>();
         for (var i = 0; i < MaxDumpAttempts; i++)
@@ -201,7 +202,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
             items.Clear();
             if (SendAndReceive(request, parse, items, single: false, out var interrupted) is { } failure)
                 throw new NetlinkException(failure.ToFault(operation));
-            if (!interrupted)
+            if (!interrupted && isComplete?.Invoke(items) != false)
                 return items;
         }
 

@@ -150,6 +150,21 @@ public sealed partial class FilterTableTests : IAsyncLifetime, IDisposable
     }
 
     [NatFact(needsIpvlan: false)]
+    public void Large_set_is_read_completely_while_the_kernel_resizes_it()
+    {
+        // The resize follows the write in the background, and only some of the reads overlap with it.
+        for (var first = 0; first < 100; first++)
+        {
+            var filter = Filter(string.Join(' ', Enumerable.Range(first, 2500).Select(n => 2 + (2 * n))), "icmp");
+            Apply(filter);
+            _tables.Dispose();
+            _tables = _spaces[1].Enter(() => new FilterTables());
+
+            Assert.False(Apply(filter, FilterMode.Verify).HasChanged, $"round {first}");
+        }
+    }
+
+    [NatFact(needsIpvlan: false)]
     public async Task Large_set_is_changed_in_place_and_a_removal_stops_its_connections()
     {
         string[] others = [.. Enumerable.Range(0, 100).Select(n => $"10.9.0.{2 * n}")];
