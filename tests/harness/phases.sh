@@ -47,7 +47,7 @@ can_run_kubernetes() {
 }
 
 phase_format() { run_suite format 1 single_test check_format; }
-check_scripts_and_site() { tests/lint/run && host/site/build; }
+check_scripts_and_site() { tests/lint/run && git apply --check tests/faults/guards.patch && host/site/build; }
 phase_lint() { run_suite lint 1 single_test check_scripts_and_site; }
 phase_lint-selftest() { run_suite lint-selftest 1 single_test tests/lint/selftest; }
 phase_audit-selftest() { run_suite audit-selftest 1 single_test tests/lint/audit-selftest; }
