@@ -175,7 +175,7 @@ run_nat_scenario() {
 
 phase_docker-20() {
   if [[ $(/usr/sbin/dockerd --version 2>&1) = *" 20.10."* ]]; then
-    LAB_PATH=/usr/sbin:/usr/bin:$LAB_PATH run_lab docker-20 --without Docker.Long Docker
+    LAB_PATH=/usr/sbin:/usr/bin:$LAB_PATH run_lab docker-20 --without Docker.Long --without DefaultNetworkOptions Docker
   else
     skip_suite docker-20 "Docker 20.10 is available only on Debian 12"
   fi

@@ -51,6 +51,13 @@ internal sealed record ComposeArguments(List<ComposeWord> Options, string? Comma
     public IEnumerable<string> GetValues(params string[] flags) =>
         Flags.Where(w => flags.Contains(w.Flag)).Select(w => w.Value).OfType<string>();
 
+    /// <summary>Returns whether <c>run</c> publishes a port of the service with a flag that names no address.</summary>
+    public bool AddsPortWithoutAddress(string service) =>
+        Services.Contains(service)
+        && (this with { Options = [] })
+            .GetValues("-p", "--publish")
+            .Any(port => port.Split(':') is not [[_, ..], _, _, ..]);
+
     private static ComposeWord Read(Queue<string> queue, string[] valueFlags)
     {
         var word = queue.Dequeue();

@@ -13,6 +13,8 @@ internal sealed record ComposeService(string Name, IReadOnlyList<string>? Hosts)
 
     public string? Restart { get; init; }
 
+    public bool HasPortWithoutAddress { get; init; }
+
     /// <summary>The keys of its networks.</summary>
     public IReadOnlyList<string> Networks { get; init; } = [];
 
@@ -40,6 +42,14 @@ internal sealed record ComposeNetwork(string Key, string Name, string Driver, Ya
     public bool IsBridge => Driver == "bridge";
 
     public bool IsExternal => Driver.Length == 0;
+
+    /// <summary>Reads a bridge's settings as those of an ipvland network.</summary>
+    public CreateNetworkRequest ReadDefinition(List<FileError> errors)
+    {
+        var settings = (Entry.Value as YamlMapping)?.Entries.Where(e => e.Key != "driver") ?? [];
+        var entry = Entry with { Value = new YamlMapping(Entry.Line, [.. settings]) };
+        return ComposeNetworkReader.Read(entry, new(errors)).Definition;
+    }
 }
 
 /// <summary>A project as <c>compose config</c> prints it, which has only the long form of each setting.</summary>
@@ -106,6 +116,7 @@ internal sealed record ComposeProject(
         {
             ContainerName = GetText(service, "container_name"),
             Restart = GetText(service, "restart"),
+            HasPortWithoutAddress = GetItems(service, "ports").Any(port => GetText(port, "host_ip") is null),
             Networks = [.. GetEntries(service, "networks").Select(n => n.Key)],
             Dependencies =
             [

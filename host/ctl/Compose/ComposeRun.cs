@@ -143,7 +143,7 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
         ComposeException.ThrowIfAny([
             .. named.Except(Project.Services.Keys).Select(name => $"the project has no service '{name}'."),
             .. _order.Errors,
-            .. await _networks.Check(),
+            .. await _networks.Check(arguments),
             .. await FindOtherHosts(),
         ]);
         await ApplyDefinitions();

@@ -28,14 +28,6 @@ internal sealed class ProjectNetworks(Session session, ComposeEngine engine, Ser
         RefusalCodes.NotReady,
     ];
 
-    /// <summary>The options of a bridge that describe what a NAT network does anyway.</summary>
-    private static readonly string[] BridgeDefaults =
-    [
-        "enable_icc=true",
-        "enable_ip_masquerade=true",
-        "host_binding_ipv4=0.0.0.0",
-    ];
-
     private readonly List<CreateNetworkRequest> _definitions = [];
     private readonly List<string> _toConnect = [];
 
@@ -66,12 +58,19 @@ internal sealed class ProjectNetworks(Session session, ComposeEngine engine, Ser
     }
 
     /// <summary>Plans the changes without making any, and returns the reasons against them.</summary>
-    public async Task<List<string>> Check()
+    public async Task<List<string>> Check(ComposeArguments arguments)
     {
         var errors = new List<string>();
         var used = Project.Services.Values.Where(s => !placement.IsElsewhere(s.Name)).SelectMany(s => s.Networks);
         var networks = Project.Networks.FindAll(n => n.IsBridge || (n.IsExternal && used.Contains(n.Key)));
-        foreach (var (network, local) in networks.Zip(await Task.WhenAll(networks.Select(n => Inspect(n.Name)))))
+        var inspected = Task.WhenAll(networks.Select(n => Inspect(n.Name)));
+        if (!engine.IsPodman && networks.FindAll(n => n.IsBridge) is [_, ..] bridges)
+        {
+            var defaults = await BridgeOptions.ReadDefaults(engine);
+            errors.AddRange(bridges.SelectMany(n => BridgeOptions.Check(defaults, n, placement, arguments)));
+        }
+
+        foreach (var (network, local) in networks.Zip(await inspected))
         {
             var cluster = await Find(network.Name);
             errors.AddRange(
@@ -242,14 +241,9 @@ internal sealed class ProjectNetworks(Session session, ComposeEngine engine, Ser
     /// <summary>Converts a bridge's definition. The name of its interface means nothing to a NAT network.</summary>
     private CreateNetworkRequest Define(ComposeNetwork network, List<FileError> errors, bool isNew)
     {
-        const string Bridge = "com.docker.network.bridge.";
-        var settings = (network.Entry.Value as YamlMapping)?.Entries.Where(e => e.Key != "driver") ?? [];
-        var entry = network.Entry with { Value = new YamlMapping(network.Entry.Line, [.. settings]) };
-        var definition = ComposeNetworkReader.Read(entry, new(errors)).Definition;
-        var options = definition
-            .Options!.Where(o => !BridgeDefaults.Any(text => Bridge + text == $"{o.Key}={o.Value}"))
-            .ToDictionary();
-        if (options.Remove($"{Bridge}name", out var link) && isNew)
+        var definition = network.ReadDefinition(errors);
+        var options = definition.Options!.Where(o => !BridgeOptions.IsUnrestricted(o)).ToDictionary();
+        if (options.Remove($"{BridgeOptions.Prefix}name", out var link) && isNew)
             session.WriteNote($"the interface of network {network.Name} is called ipvnat-*, not {link}");
         options["nat"] = "on";
         return definition with
