@@ -59,7 +59,8 @@ internal static class BridgeOptions
             {
                 Icc when definition.Options!.GetValueOrDefault("policy") != "closed" =>
                     "Add 'policy: closed' to its driver_opts",
-                Masquerade when !definition.Internal => "Add 'internal: true' to the network",
+                Masquerade when !definition.Internal =>
+                    "Add 'internal: true' to the network, which also closes its published ports",
                 Binding when string.Join(", ", publishers.Select(s => s.Name)) is { Length: > 0 } names =>
                     $"Give each published port of {names} an address, as in 127.0.0.1:8080:80",
                 _ => null,

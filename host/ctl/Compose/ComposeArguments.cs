@@ -24,24 +24,27 @@ internal sealed record ComposeArguments(List<ComposeWord> Options, string? Comma
     public bool RunsProgram => Command is "run" or "exec";
 
     public IEnumerable<string> Services =>
-        Rest.Where(w => w.Flag is null).Take(RunsProgram ? 1 : int.MaxValue).Select(w => w.Value!);
+        Rest.Where(w => w.Flag is null)
+            .Take(RunsProgram ? 1 : int.MaxValue)
+            .Select(w => Command == "scale" ? w.Value!.Split('=')[0] : w.Value!);
 
     /// <summary>The flags of Compose and its command, without those of a program in the container.</summary>
-    public IEnumerable<ComposeWord> Flags =>
-        Options.Concat(RunsProgram ? Rest.TakeWhile(w => w.Flag is not null) : Rest.Where(w => w.Flag is not null));
+    public IEnumerable<ComposeWord> Flags => Options.Concat(Rest.Where(w => w.Flag is not null));
 
     public static ComposeArguments Parse(IEnumerable<string> arguments)
     {
-        var (queue, options, rest) = (new Queue<string>(arguments), new List<ComposeWord>(), new List<ComposeWord>());
-        while (queue.TryPeek(out var next) && next.StartsWith('-'))
-            options.Add(Read(queue, GlobalValueFlags));
-        queue.TryDequeue(out var command);
+        var words = new Stack<string>(arguments.Reverse());
+        var (options, rest) = (new List<ComposeWord>(), new List<ComposeWord>());
+        while (words.TryPeek(out var next) && next.StartsWith('-'))
+            options.Add(Read(words, GlobalValueFlags, splitsSwitches: false));
+        words.TryPop(out var command);
 
         // -v and -t take a value for some commands, and are switches for others.
-        string[] valueFlags = [.. ValueFlags.Except(command is "run" or "exec" ? ["-t"] : ["-v", "-w"])];
-        while (queue.Count > 0)
-            rest.Add(Read(queue, valueFlags));
-        return new(options, command, rest);
+        var runsProgram = command is "run" or "exec";
+        string[] valueFlags = [.. ValueFlags.Except(runsProgram ? ["-t"] : ["-v", "-w"])];
+        while (words.Count > 0 && !(runsProgram && rest is [.., { Flag: null }]))
+            rest.Add(Read(words, valueFlags, splitsSwitches: runsProgram || command is "up" or "create" or "down"));
+        return new(options, command, [.. rest, .. words.Select(word => new ComposeWord(null, word, [word]))]);
     }
 
     public static IEnumerable<string> ToWords(IEnumerable<ComposeWord> words) => words.SelectMany(w => w.Words);
@@ -58,17 +61,20 @@ internal sealed record ComposeArguments(List<ComposeWord> Options, string? Comma
             .GetValues("-p", "--publish")
             .Any(port => port.Split(':') is not [[_, ..], _, _, ..]);
 
-    private static ComposeWord Read(Queue<string> queue, string[] valueFlags)
+    /// <param name="splitsSwitches">Whether every flag with a value is known, so that <c>-dp</c> is two flags.</param>
+    private static ComposeWord Read(Stack<string> words, string[] valueFlags, bool splitsSwitches)
     {
-        var word = queue.Dequeue();
+        var word = words.Pop();
+        if (splitsSwitches && word is ['-', not '-', not '=', ..] && !valueFlags.Contains(word[..2]))
+        {
+            words.Push($"-{word[2..]}");
+            word = word[..2];
+        }
+
         return word.Split('=', 2) switch
         {
             _ when !word.StartsWith('-') => new(null, word, [word]),
-            [var flag] when valueFlags.Contains(flag) && queue.TryDequeue(out var value) => new(
-                flag,
-                value,
-                [word, value]
-            ),
+            [var flag] when valueFlags.Contains(flag) && words.TryPop(out var value) => new(flag, value, [word, value]),
             [{ Length: > 2 } flag, ..] when valueFlags.Contains(flag[..2]) => new(flag[..2], word[2..], [word]),
             var parts => new(parts[0], parts.ElementAtOrDefault(1), [word]),
         };

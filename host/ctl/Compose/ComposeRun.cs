@@ -46,7 +46,10 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
         await Load();
         if (arguments.Command is "up" or "create" or "run" or "start" or "scale" or "watch" or "config")
             ComposeException.ThrowIfAny(_placement.Errors);
-        if (arguments.RunsProgram && arguments.Services.FirstOrDefault(_placement.IsElsewhere) is { } remote)
+        if (
+            (arguments.RunsProgram || arguments.Command == "scale")
+            && arguments.Services.FirstOrDefault(_placement.IsElsewhere) is { } remote
+        )
         {
             throw ComposeException.Refuse(
                 $"service {remote} runs on {_placement.Describe(remote)}. Run the command there."
@@ -61,7 +64,7 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
 
         var code = arguments.Command switch
         {
-            "up" or "create" or "run" => await Start(),
+            "up" or "create" or "run" or "scale" or "watch" => await Start(),
             "down" => await Down(),
             "ps" when arguments.Rest.TrueForAll(w => w.Flag is null) => await List(),
             _ => await PassOn(arguments.Rest),
@@ -150,10 +153,9 @@ internal sealed class ComposeRun(Session session, ComposeEngine engine, ComposeA
         await _networks.Connect();
         _placement.SplitVolumes.ToList().ForEach(session.WriteNote);
         if (arguments.Command == "run")
-        {
             await Wait(named);
+        if (arguments.Command is "run" or "scale" or "watch")
             return await PassOn(arguments.Rest);
-        }
 
         await RemoveMoved();
         await Placeholders.Set(Project.Services.Values.Where(s => _placement.IsElsewhere(s.Name)));

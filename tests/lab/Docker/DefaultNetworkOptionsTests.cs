@@ -1,3 +1,4 @@
+using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
@@ -23,12 +24,25 @@ public sealed class DefaultNetworkOptionsTests(DockerHostFixture fixture) : Dock
             """
         );
 
-        var result = await Docker.RunPlaced(Host, DockerHostFixture.Driver, "up -d");
+        foreach (var command in new[] { "up -d", "scale web=1", "watch" })
+        {
+            var result = await Docker.RunPlaced(Host, DockerHostFixture.Driver, command);
 
-        Assert.Equal(1, result.ExitCode);
-        Assert.Contains(Loopback, result.Err, StringComparison.Ordinal);
-        Assert.Contains("each published port of web an address", result.Err, StringComparison.Ordinal);
+            Assert.Equal(1, result.ExitCode);
+            Assert.Contains(Loopback, result.Err, StringComparison.Ordinal);
+            Assert.Contains("each published port of web an address", result.Err, StringComparison.Ordinal);
+        }
+
         Assert.Equal(networks, await Docker.RunChecked("network ls --quiet"));
         await AssertEmpty();
+        if (NatFactAttribute.SkipReason is not null)
+            return;
+
+        await File.WriteAllTextAsync(
+            Docker.ComposeFile,
+            """services: {web: {image: alpine, command: sleep 1d, ports: ["127.0.0.1:8080:80"]}}"""
+        );
+        (await Docker.RunPlaced(Host, DockerHostFixture.Driver, "scale web=1")).EnsureSuccess();
+        Assert.Contains("127.0.0.1:8080", await Host.Ctl.RunChecked("endpoint ls"), StringComparison.Ordinal);
     }
 }

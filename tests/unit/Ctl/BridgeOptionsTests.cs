@@ -15,6 +15,9 @@ public sealed class BridgeOptionsTests
     [InlineData(Loopback, Port, "", "up", "port of web an address")]
     [InlineData(Loopback, "ports: [{target: 80, host_ip: 0.0.0.0}, {target: 81}]", "", "up", "port of web an address")]
     [InlineData(Loopback, "", "", "run -p 8080:80 web", "port of web an address")]
+    [InlineData(Loopback, "", "", "run -dp8080:80 web", "port of web an address")]
+    [InlineData(Loopback, "", "", "run -itp 8080:80 web", "port of web an address")]
+    [InlineData(Loopback, "", "", "run --publish=:8080:80 web", "port of web an address")]
     [InlineData("enable_icc=false", "", "driver_opts: {policy: audit}", "up", "'policy: closed'")]
     [InlineData("enable_ip_masquerade=false", "", "", "up", "'internal: true'")]
     public void Lost_restriction_is_refused(string option, string service, string network, string line, string fix) =>

@@ -114,6 +114,9 @@ public sealed class ComposePlacementTests
     [InlineData("--file=a.yaml down -v web", "down", "web")]
     [InlineData("run -t -v a:b --rm web db --help", "run", "web")]
     [InlineData("exec -u root web sh -h", "exec", "web")]
+    [InlineData("run web ls -la -w", "run", "web")]
+    [InlineData("logs -fn10 web", "logs", "web")]
+    [InlineData("scale --no-deps web=2 db=1", "scale", "web db")]
     public void Command_and_services_are_found(string line, string command, string services)
     {
         var arguments = ComposeArguments.Parse(line.Split(' '));
@@ -124,6 +127,18 @@ public sealed class ComposePlacementTests
             line.Split(' '),
             [.. ComposeArguments.ToWords(arguments.Options), command, .. ComposeArguments.ToWords(arguments.Rest)]
         );
+    }
+
+    [Theory]
+    [InlineData("exec -itu root web ps -ef", "-i -t -u root web ps -ef")]
+    [InlineData("up -dt 5 web", "-d -t 5 web")]
+    [InlineData("down -vt0 web", "-v -t0 web")]
+    public void Combined_short_flags_are_separated(string line, string expected)
+    {
+        var arguments = ComposeArguments.Parse(line.Split(' '));
+
+        Assert.Equal(["web"], arguments.Services);
+        Assert.Equal(expected, string.Join(' ', ComposeArguments.ToWords(arguments.Rest)));
     }
 
     [Theory]
