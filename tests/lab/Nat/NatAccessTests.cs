@@ -208,6 +208,8 @@ public sealed class NatAccessTests : OwnClusterTestBase
     /// <summary>Makes the laptop the host's IPv6 router. It fails while link-local addresses are tentative.</summary>
     private async Task AdvertiseRouter()
     {
+        // Otherwise its neighbour advertisements would say that it is no router, and the host would delete the route.
+        await _laptop.SetSysctl("ipv6/conf/eth0/forwarding", "1");
         await H1.Namespace.SetSysctl("ipv6/conf/eth0/accept_ra", "1");
         using var socket = _laptop.Enter(() =>
             new Socket(AddressFamily.InterNetworkV6, SocketType.Raw, ProtocolType.IcmpV6)
