@@ -56,6 +56,16 @@ public sealed class NatRackTests() : LabCluster(new(3) { HasTwoRacks = true })
     {
         await CreateNetwork("--subnet 10.9.0.0/24 --subnet fd09:9::/64 -o parent=eth0.62 -o nat=on tagged");
         await H1.RunContainer("tagged --ip 10.9.0.10 --ip6 fd09:9::10");
+
+        // The probe is refused until the new link has completed duplicate address detection for its source address.
+        await Eventually.Holds(
+            async () =>
+            {
+                var usable = await H2.Namespace.Run("ip", "-6", "address", "show", "dev", "eth0.62", "-tentative");
+                Assert.Contains("fe80:", usable.Out, StringComparison.Ordinal);
+            },
+            seconds: 10
+        );
         await AssertProbeFindsOnly(H2, "eth0.62", "10.9.0.10", "fd09:9::10");
     }
 
