@@ -308,7 +308,8 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
             return NetworkDetached;
         using var span = Spans.Start("plug the link", trace);
         var plug = new PlugSlave(slave) { Trace = span.ContextOr(trace) };
-        var fault = await AskKernel(isFresh ? plug : new RestoreLink(plug));
+        var restore = new RestoreLink(plug);
+        var fault = await AskKernel(isFresh ? plug : restore, isFresh ? restore : null);
         node.CrashPoint("endpoint-join.plugged");
         if (fault is { Class: FaultClass.Transient } && isFresh) // The link may exist anyway.
             await Unplug();
@@ -319,9 +320,8 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
     {
         if (DesiredKernel.GetRuntimeLink(State, node.View.Current) is not { } runtimeLink)
             return NetworkDetached;
-        var fault = await AskKernel(
-            new PrepareRuntimeLink(runtimeLink, State.Sandbox!, isFresh) { OnlyPorts = onlyPorts }
-        );
+        var prepare = new PrepareRuntimeLink(runtimeLink, State.Sandbox!, isFresh) { OnlyPorts = onlyPorts };
+        var fault = await AskKernel(prepare, isFresh ? prepare with { Fresh = false } : null);
         node.CrashPoint("endpoint-handover.made");
         return fault is null ? null : KernelRefusal.FromFault(fault, runtimeLink.Type);
     }
@@ -349,14 +349,23 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
         AskKernel(new UnplugEndpoint(State.Network, endpoint, State.Sandbox!, State.IsHandedOver));
 
     /// <summary>Sends a request for this endpoint's link to the reconciler.</summary>
+    /// <param name="retry">
+    /// The request to send after a reconciliation if the parent link is missing. Another program may have deleted a
+    /// VLAN so recently that the reconciler has not yet re-created it.
+    /// </param>
     /// <returns>The kernel error, or null on success.</returns>
-    private ActorTask<KernelFault?> AskKernel(object request) => WaitFor(AskReconciler(request));
+    private ActorTask<KernelFault?> AskKernel(object request, object? retry = null) =>
+        WaitFor(AskReconciler(request, retry));
 
-    private async Task<KernelFault?> AskReconciler(object request)
+    private async Task<KernelFault?> AskReconciler(object request, object? retry)
     {
         try
         {
-            return (await reconciler.Ask<SlaveHandled>(request, KernelTimeout)).Fault;
+            var fault = (await reconciler.Ask<SlaveHandled>(request, KernelTimeout)).Fault;
+            if (retry is null || fault is not { Errno: Errno.ENODEV })
+                return fault;
+            await reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false), KernelTimeout);
+            return (await reconciler.Ask<SlaveHandled>(retry, KernelTimeout)).Fault;
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {

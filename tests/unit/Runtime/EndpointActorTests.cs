@@ -130,6 +130,39 @@ public sealed class EndpointActorTests() : ActorTestBase(GateJournal.Config)
         Assert.DoesNotContain(Gate.Of(Sys).Writes.SelectMany(w => w), e => e is EndpointJoinFailed);
     }
 
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    public async Task Join_without_a_parent_link_is_repeated_once_after_a_reconciliation(
+        bool isHandedOver,
+        bool isParentRestored
+    )
+    {
+        var (kernel, replyTo) = (CreateTestProbe(), CreateTestProbe());
+        var (endpoint, missing) = (Start(kernel), Errno.Fault(Errno.ENODEV, "ip link add"));
+        if (isHandedOver)
+        {
+            endpoint.Tell(
+                new CreateEndpoint(At(), Endpoint('1'), Network('1'), "web", [InterfaceAddress.Parse("10.1.0.2/16")]),
+                replyTo
+            );
+            await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout);
+        }
+
+        var sandbox = new Sandbox("/run/docker/netns/web", 0, "boot");
+        endpoint.Tell(isHandedOver ? new HandOver(Network('1'), Endpoint('1'), sandbox) : BuildJoin(), replyTo);
+        await Handle<object>(kernel, missing);
+        await kernel.ExpectMsgAsync<Reconcile>(WaitTimeout);
+        kernel.Reply(KernelReport.Empty);
+        await Handle<object>(kernel, isParentRestored ? null : missing);
+
+        if (isParentRestored)
+            Assert.True((await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout)).IsJoined);
+        else
+            Assert.Equal(RefusalCodes.KernelRefused, (await replyTo.ExpectMsgAsync<Refusal>(WaitTimeout)).Code);
+    }
+
     [Fact]
     public async Task Queued_requests_report_a_missing_endpoint_when_its_creation_is_refused()
     {
