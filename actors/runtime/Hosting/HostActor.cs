@@ -125,6 +125,10 @@ internal sealed class HostActor(NodeContext node)
                 break;
             case CatalogueCompared:
                 ConfirmIfCompared();
+
+                // The first list that has a new host can arrive after the reply to its registration.
+                if (!Members.Any(m => m.Host == node.Host))
+                    PersistMembers(default, 0, []);
                 break;
             case MembersUpdated:
                 UpdateFence();

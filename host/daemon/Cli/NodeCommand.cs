@@ -141,7 +141,11 @@ public static class NodeCommand
             Systemd.NotifyStopping();
         await jobs.DisposeAsync();
         if (ended.IsCompleted && !daemon.Enrolment.WhenLeft.IsCompleted)
-            identity.End(node.Context.View.Current, await ended);
+        {
+            var name = KnownMembers.GetName(node.Context.Host, node.Context.ReadModels);
+            identity.End(node.Context.View.Current, await ended, name);
+        }
+
         return isStopping || cancellationToken.IsCancellationRequested ? null : daemon.Reload.ActiveConfig;
     }
 

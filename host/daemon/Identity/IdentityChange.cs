@@ -19,7 +19,8 @@ internal sealed class IdentityChange(string data, Action<string> warn)
     /// <summary>
     /// Records what the cluster has reported about this host's ID. <see cref="Apply"/> then replaces it.
     /// </summary>
-    public void End(HostView view, IdentityEnd cause)
+    /// <param name="name">The ID's name in the cluster, in case the journal does not list this host yet.</param>
+    public void End(HostView view, IdentityEnd cause, string name)
     {
         var record = IdentityRecord.Read(data) ?? IdentityRecord.Empty;
         var ended = cause switch
@@ -27,7 +28,7 @@ internal sealed class IdentityChange(string data, Action<string> warn)
             IdentityEnd.Copied => AsCopy(record, view.Host),
             IdentityEnd.Duplicated => AsCopy(record, view.Host) with
             {
-                CopyOf = view.Host.Cluster?.Members.FirstOrDefault(m => m.Host == view.Host.Id)?.Name,
+                CopyOf = view.Host.Cluster?.Members.FirstOrDefault(m => m.Host == view.Host.Id)?.Name ?? name,
             },
             _ => AsRetired(record, view, cause),
         };

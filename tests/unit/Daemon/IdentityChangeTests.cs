@@ -85,7 +85,7 @@ public sealed class IdentityChangeTests : IAsyncLifetime
     public async Task Retired_host_is_fenced_until_it_enrols_even_if_the_change_was_interrupted()
     {
         new EnrolmentStore(_data).Save(new("h1", "127.0.0.1", "lo", IsFounder: true, [], []));
-        Change.End(HostJournal.LoadView(Journal), IpvlanActors.Runtime.IdentityEnd.Retired);
+        Change.End(HostJournal.LoadView(Journal), IpvlanActors.Runtime.IdentityEnd.Retired, "h1");
         using (var running = SqliteDatabase.Open(Journal))
         {
             await running.WhenReady();
@@ -98,6 +98,18 @@ public sealed class IdentityChangeTests : IAsyncLifetime
         Assert.NotEqual(HostA, Host);
         var settings = DaemonSettings.Read(SettingValues.Defaults, _data, null);
         Assert.Contains("cluster token create", EnrolmentMonitor.GetFence(settings)?.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Copy_records_the_name_of_its_original_even_if_its_journal_lists_no_hosts()
+    {
+        var view = HostJournal.LoadView(Journal);
+        Assert.Null(view.Host.Cluster);
+
+        Change.End(view, IpvlanActors.Runtime.IdentityEnd.Duplicated, "h2");
+        await Change.Apply(Original);
+
+        Assert.Equal("h2", IdentityRecord.Read(_data)!.CopyOf);
     }
 
     [Fact]

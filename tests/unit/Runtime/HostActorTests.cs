@@ -1,6 +1,7 @@
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Hosting;
@@ -46,6 +47,33 @@ public sealed class HostActorTests() : ActorTestBase(GateJournal.Config)
             host.Tell(known);
             Assert.Null(node.ReadModels.Fence);
         }
+    }
+
+    [Fact]
+    public async Task New_host_records_its_peers_when_their_list_arrives_after_the_reply_to_its_registration()
+    {
+        var (first, self) = (HostId.Parse(new string('1', 32)), HostId.Parse(new string('2', 32)));
+        var (models, cluster) = (new ReadModels(new HostViewStore(HostView.Empty)), Guid.NewGuid());
+        models.Writers.Cluster.Current = new(
+            [
+                new(first, "ipvland@10.0.0.1:4053", "Up", true, true, IsSelf: false),
+                new(self, "ipvland@10.0.0.2:4053", "Up", true, true, IsSelf: true),
+            ],
+            "ipvland@10.0.0.1:4053"
+        );
+        var host = HostActor
+            .Supervised(new(self, "h2", "boot", TimeProvider.System, models, TimeSpan.Zero, static _ => { }))
+            .Start(Sys);
+        await host.Ask<HostState>(new HostActor.Start(), WaitTimeout);
+        host.Tell(new HostKnown(self, Version: 2) { Cluster = cluster, Term = 1 });
+        await Eventually.True(() => models.View.Current.Host.Cluster is not null, "the cluster is journaled");
+
+        var hosts = Catalogue.Empty.Hosts.SetItem(first, new("h1", 1)).SetItem(self, new("h2", 1));
+        models.Writers.Catalogue.Current = Catalogue.Empty with { Cluster = cluster, Version = 2, Hosts = hosts };
+        Sys.EventStream.Publish(new CatalogueCompared(2));
+
+        await Eventually.True(() => models.View.Current.Host.HasHadPeers, "the peers are journaled");
+        Assert.Equal(["h1", "h2"], models.View.Current.Host.Cluster!.Members.Select(m => m.Name));
     }
 
     [Fact]

@@ -11,7 +11,8 @@ internal static class NewIdentity
     {
         await Eventually.True(() => host.Node.Context.Ended.Task.IsCompleted, "the host learns of its retirement");
         await host.Stop();
-        new IdentityChange(host.Folder, static _ => { }).End(host.View, await host.Node.Context.Ended.Task);
+        var context = host.Node.Context;
+        new IdentityChange(host.Folder, static _ => { }).End(host.View, await context.Ended.Task, context.HostName);
         await host.StartOn(host.Machine);
     }
 
