@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
@@ -100,7 +101,8 @@ public sealed class FlowTests(TwoHostCluster cluster) : ClusterTestBase<TwoHostC
         )!;
         try
         {
-            var next = ReadUntil(follower, "80/udp");
+            // An earlier line may show the flow between a request and its reply, or before it was tracked.
+            var next = ReadUntil(follower, @"80/udp  answered  connections=\d+ bytes=\d");
             await Eventually.Holds(
                 async () =>
                 {
@@ -110,7 +112,7 @@ public sealed class FlowTests(TwoHostCluster cluster) : ClusterTestBase<TwoHostC
                 20,
                 H1
             );
-            Assert.Matches($@"Z  {ends.Split(' ')[0]} -> \S+  80/udp  answered  connections=\d+ bytes=\d", await next);
+            Assert.Matches($@"Z  {ends.Split(' ')[0]} -> \S+  80/udp", await next);
         }
         finally
         {
@@ -171,11 +173,11 @@ public sealed class FlowTests(TwoHostCluster cluster) : ClusterTestBase<TwoHostC
         Assert.InRange(int.Parse(await container.Namespace.Sysctl("netfilter/nf_conntrack_count"), null), 600, 700);
     }
 
-    private static async Task<string?> ReadUntil(Process process, string text)
+    private static async Task<string?> ReadUntil(Process process, string pattern)
     {
         while (await process.StandardOutput.ReadLineAsync() is { } line)
         {
-            if (line.Contains(text, StringComparison.Ordinal))
+            if (Regex.IsMatch(line, pattern))
                 return line;
         }
 
