@@ -50,6 +50,9 @@ public sealed class DockerDnsTests() : DockerClusterTestBase(autoCreate: true, h
                 networks: [shop]
             networks: {shop: {external: true} }
             """;
+        await H2.Daemon.Kill();
+        using var api = new DockerApiProxy(Dockers[1]);
+        await H2.Daemon.Start();
         await H1.Ctl.RunChecked("network create --subnet 10.7.0.0/24 -o parent=eth0 -o dns=on shop");
         foreach (var host in Hosts[..2])
         {
@@ -73,14 +76,19 @@ public sealed class DockerDnsTests() : DockerClusterTestBase(autoCreate: true, h
         await Dockers[1].RunChecked($"exec {replicas[1]} busybox touch /sick");
         await AssertAnswers("db", 2);
 
-        // Docker's own answer comes first, from the container's first instruction on. Between two of its own, the
-        // choice depends on its version.
+        // Docker's own answer comes first, from the container's first instruction on, even if its API is slow. Between
+        // two of its own, the choice depends on its version.
         await Dockers[1].RunChecked($"rm -f {replicas[1]}");
         await Dockers[1].RunChecked("network create own");
         await Dockers[1].RunChecked($"run -d --net own --network-alias db --hostname mine alpine {Serve}");
         await Dockers[1].RunChecked("create --name app --net shop alpine busybox wget -qO- db/hostname");
         await Dockers[1].RunChecked("network connect own app");
-        Assert.Equal("mine", await Dockers[1].RunChecked("start -a app"));
+        var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        api.HoldUntil(release.Task);
+        await Dockers[1].RunChecked("start app");
+        await Task.Delay(TimeSpan.FromSeconds(3));
+        release.SetResult();
+        Assert.Equal("mine", await Dockers[1].RunChecked("logs -f app"));
         foreach (var host in Hosts[..2])
             await host.Docker!.Clear(GetDriver(host));
 

@@ -16,7 +16,7 @@ internal sealed class DnsGate(DnsServer dns, ContainerSockets sockets, bool isDo
     /// <summary>Names normally arrive 0.1 s after the start, and never if ipvland cannot use Docker's API.</summary>
     private static readonly TimeSpan NamingTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long a query waits for the names. It is shorter than the clients' timeouts.</summary>
+    /// <summary>How long a query waits for a policy's names or Podman. It is less than the clients' timeouts.</summary>
     private static readonly TimeSpan MaxHold = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan NamingPollInterval = TimeSpan.FromMilliseconds(20);
@@ -83,6 +83,10 @@ internal sealed class DnsGate(DnsServer dns, ContainerSockets sockets, bool isDo
         if (IsRestricted && !IsFresh)
             await Task.Run(ReadFacts);
         while ((MustHold || AwaitsInspection) && Stopwatch.GetElapsedTime(start) < MaxHold)
+            await Task.Delay(NamingPollInterval);
+
+        // An early answer could name another project's container, which is worse than a client that has to ask again.
+        while (isDocker && AwaitsInspection)
             await Task.Delay(NamingPollInterval);
     }
 

@@ -129,11 +129,13 @@ internal sealed class DnsListener : IDisposable
         ResolvConf? settings
     )
     {
+        // This is read first, because an inspection that ends after the lookup would leave its result outdated.
+        var awaitsInspection = settings is null && _container is { Gate.AwaitsInspection: true };
         var scope = _container?.Scope ?? _hostScope;
         var (length, outcome) = scope is { IsContainer: true, Networks.IsEmpty: true } // It has no network with dns=on.
             ? (DnsResponseWriter.WriteError(query, response, ResponseCode.Refused), DnsOutcome.Foreign)
             : _server.Respond(query, response, scope, isTcp, settings?.SearchDomains);
-        if (outcome != DnsOutcome.Foreign && settings is null && _container is { Gate.AwaitsInspection: true })
+        if (outcome != DnsOutcome.Foreign && awaitsInspection)
             return null;
         if (_container is null || outcome == DnsOutcome.Answered)
             return new(length);
