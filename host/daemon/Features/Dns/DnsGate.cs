@@ -85,7 +85,7 @@ internal sealed class DnsGate(DnsServer dns, ContainerSockets sockets, bool isDo
         while ((MustHold || AwaitsInspection) && Stopwatch.GetElapsedTime(start) < MaxHold)
             await Task.Delay(NamingPollInterval);
 
-        // An early answer could name another project's container, which is worse than a client that has to ask again.
+        // MaxHold does not apply, because an answer before the inspection could name another project's container.
         while (isDocker && AwaitsInspection)
             await Task.Delay(NamingPollInterval);
     }
