@@ -76,19 +76,32 @@ public sealed class DockerDnsTests() : DockerClusterTestBase(autoCreate: true, h
         await Dockers[1].RunChecked($"exec {replicas[1]} busybox touch /sick");
         await AssertAnswers("db", 2);
 
-        // Docker's own answer comes first, from the container's first instruction on, even if its API is slow. Between
-        // two of its own, the choice depends on its version.
+        // Docker's own answer comes first, from the container's first instruction on. Between two of its own, the
+        // choice depends on its version.
         await Dockers[1].RunChecked($"rm -f {replicas[1]}");
         await Dockers[1].RunChecked("network create own");
         await Dockers[1].RunChecked($"run -d --net own --network-alias db --hostname mine alpine {Serve}");
-        await Dockers[1].RunChecked("create --name app --net shop alpine busybox wget -qO- db/hostname");
-        await Dockers[1].RunChecked("network connect own app");
+        const string Fetch = "busybox wget -qO- db/hostname";
+        foreach (var (name, command) in new[] { ("first", Fetch), ("app", "sleep 1d") })
+        {
+            await Dockers[1].RunChecked($"create --name {name} --net shop alpine {command}");
+            await Dockers[1].RunChecked($"network connect own {name}");
+        }
+
+        Assert.Equal("mine", await Dockers[1].RunChecked("start -a first"));
+
+        // While Docker's API is silent, lookups fail instead. Two of them outlast the time for which queries wait.
         var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         api.HoldUntil(release.Task);
         await Dockers[1].RunChecked("start app");
-        await Task.Delay(TimeSpan.FromSeconds(3));
+        for (var attempt = 0; attempt < 2; attempt++)
+            Assert.Matches("bad address 'db'", (await Dockers[1].Run($"exec app {Fetch}")).ToString());
         release.SetResult();
-        Assert.Equal("mine", await Dockers[1].RunChecked("logs -f app"));
+        await Eventually.Holds(
+            async () => Assert.Equal("mine", (await Dockers[1].Run($"exec app {Fetch}")).Out.Trim()),
+            20,
+            Hosts
+        );
         foreach (var host in Hosts[..2])
             await host.Docker!.Clear(GetDriver(host));
 

@@ -39,6 +39,20 @@ public sealed class PodmanObserverTests : DockerPluginTestBase
     }
 
     [Fact]
+    public async Task Lookups_do_not_wait_for_the_socket_of_a_stopped_service()
+    {
+        await Join(new() { Runtime = EndpointNames.Podman, ContainerId = ContainerId });
+        var path = Path.GetTempFileName();
+        var inspector = new PodmanObserver(new(Node.DaemonNode, "podman"), Node.Context, path);
+        Assert.True(inspector.IsPending(Joined.Endpoint));
+
+        await Assert.ThrowsAsync<HttpRequestException>(() => inspector.Inspect(includesHealth: true));
+
+        Assert.False(inspector.IsPending(Joined.Endpoint));
+        File.Delete(path);
+    }
+
+    [Fact]
     public async Task Unhealthy_container_is_not_ready_until_it_recovers()
     {
         await Join(new() { Runtime = EndpointNames.Podman, ContainerId = ContainerId });

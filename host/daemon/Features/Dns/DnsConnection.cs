@@ -86,7 +86,10 @@ internal sealed class DnsConnection(
         var response = ArrayPool<byte>.Shared.Rent(ushort.MaxValue);
         try
         {
-            var route = Route(container?.Settings) ?? Route(await container!.ReadSettings())!.Value;
+            var decided = Route(container?.Settings);
+            while (decided is null)
+                decided = Route(await container!.ReadSettings());
+            var route = decided.Value;
             if (route.Server is { } server)
             {
                 await Relay(query, new(server, DnsCapture.Port), route);

@@ -16,7 +16,7 @@ internal sealed class DnsGate(DnsServer dns, ContainerSockets sockets, bool isDo
     /// <summary>Names normally arrive 0.1 s after the start, and never if ipvland cannot use Docker's API.</summary>
     private static readonly TimeSpan NamingTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long a query waits for a policy's names or Podman. It is less than the clients' timeouts.</summary>
+    /// <summary>How long a query for an external name may wait. It is less than the clients' timeouts.</summary>
     private static readonly TimeSpan MaxHold = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan NamingPollInterval = TimeSpan.FromMilliseconds(20);
@@ -60,6 +60,12 @@ internal sealed class DnsGate(DnsServer dns, ContainerSockets sockets, bool isDo
                 : dns.Podman is { } podman && Endpoints.Any(podman.IsPending)
         );
 
+    /// <summary>Whether the runtime has not described the container, however long ago it started.</summary>
+    public bool IsUnidentified =>
+        isDocker
+            ? Models.DockerContainers.Current is not null && Endpoints.All(IsUnnamed)
+            : dns.Podman is { } podman && Endpoints.All(podman.IsPending);
+
     /// <summary>Whether Podman reports that the container has <c>--dns</c>.</summary>
     public bool HasOwnServers => dns.Podman is { } podman && Endpoints.Any(podman.HasOwnServers);
 
@@ -83,10 +89,6 @@ internal sealed class DnsGate(DnsServer dns, ContainerSockets sockets, bool isDo
         if (IsRestricted && !IsFresh)
             await Task.Run(ReadFacts);
         while ((MustHold || AwaitsInspection) && Stopwatch.GetElapsedTime(start) < MaxHold)
-            await Task.Delay(NamingPollInterval);
-
-        // MaxHold does not apply, because an answer before the inspection could name another project's container.
-        while (isDocker && AwaitsInspection)
             await Task.Delay(NamingPollInterval);
     }
 
@@ -142,8 +144,10 @@ internal sealed class DnsGate(DnsServer dns, ContainerSockets sockets, bool isDo
     }
 
     private bool IsInspected(EndpointId endpoint) =>
-        Models.DockerContainers.Current?.ByEndpoint.ContainsKey(endpoint) != false
-        && Models.View.Current.Endpoints.GetValueOrDefault(endpoint) is not { Names.Runtime: "" };
+        Models.DockerContainers.Current?.ByEndpoint.ContainsKey(endpoint) != false && !IsUnnamed(endpoint);
+
+    private bool IsUnnamed(EndpointId endpoint) =>
+        Models.View.Current.Endpoints.GetValueOrDefault(endpoint) is { Names.Runtime: "" };
 
     private LookupPolicy? GetPolicyOfEndpoints() =>
         Endpoints.Select(State.GetFilter).OfType<DnsFilter>().ToImmutableArray() is { IsEmpty: false } filters

@@ -92,7 +92,7 @@ internal sealed class DnsListener : IDisposable
 
     /// <summary>Writes the response to a query, or chooses the server to relay it to.</summary>
     /// <param name="settings">The container's resolv.conf, or null if it has not been read.</param>
-    /// <returns>Null if the decision needs <paramref name="settings"/>.</returns>
+    /// <returns>Null if the query must wait for <see cref="ContainerResolver.ReadSettings"/>, possibly again.</returns>
     public QueryRoute? Route(
         SocketEnd client,
         ReadOnlySpan<byte> query,
@@ -129,14 +129,19 @@ internal sealed class DnsListener : IDisposable
         ResolvConf? settings
     )
     {
-        // This is read first, because an inspection that ends after the lookup would leave its result outdated.
-        var awaitsInspection = settings is null && _container is { Gate.AwaitsInspection: true };
+        // These are read first, because an inspection that ends after the lookup would leave its result outdated.
+        var awaitsInspection = _container is { Gate.AwaitsInspection: true };
+        var isUnidentified = _container is { Gate.IsUnidentified: true };
         var scope = _container?.Scope ?? _hostScope;
         var (length, outcome) = scope is { IsContainer: true, Networks.IsEmpty: true } // It has no network with dns=on.
             ? (DnsResponseWriter.WriteError(query, response, ResponseCode.Refused), DnsOutcome.Foreign)
             : _server.Respond(query, response, scope, isTcp, settings?.SearchDomains);
+
+        // Before the inspection, an answer could name another project's container.
         if (outcome != DnsOutcome.Foreign && awaitsInspection)
             return null;
+        if (outcome != DnsOutcome.Foreign && isUnidentified)
+            return new(DnsResponseWriter.WriteError(query, response, ResponseCode.ServerFailure));
         if (_container is null || outcome == DnsOutcome.Answered)
             return new(length);
         if (outcome == DnsOutcome.NeedsSearchDomains)

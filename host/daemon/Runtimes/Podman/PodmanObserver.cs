@@ -22,9 +22,15 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
     private static readonly TimeSpan HealthInterval = TimeSpan.FromSeconds(3);
 
     private readonly HashSet<EndpointId> _inspectedAdoptions = [];
-    private volatile HostView _inspected = HostView.Empty;
+    private HostView _inspected = HostView.Empty;
+
+    /// <summary>The view of the last inspection that ended, even with a failure.</summary>
+    private volatile HostView _attempted = HostView.Empty;
     private volatile ImmutableHashSet<EndpointId> _withServers = [];
     private Task _healthDue = Task.CompletedTask;
+
+    /// <summary>The first change since the last inspection began.</summary>
+    private Task _change = Task.CompletedTask;
 
     /// <summary>The network mode of each labelled container. It never changes, and Podman's list omits it.</summary>
     private Dictionary<string, string> _modes = [];
@@ -41,7 +47,7 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
             {
                 Interval = Pause,
                 MaxRetryDelay = maxDelay,
-                RetryTrigger = () => Models.View.NextChange,
+                RetryTrigger = () => _change,
             }
         );
         jobs.Start(
@@ -79,11 +85,14 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
             Models.Discovery.PodmanSidecars.Current = [.. found.OfType<Sidecar>()];
     }
 
-    /// <summary>Returns whether the endpoint's Compose project, if it has one, is still to be read.</summary>
+    /// <summary>
+    /// Returns whether the endpoint's Compose project, if it has one, is still to be read. After a failure it is not,
+    /// because a stopped service leaves its socket behind.
+    /// </summary>
     public bool IsPending(EndpointId id) =>
         Models.View.Current.Endpoints.GetValueOrDefault(id) is { Names.Project: "" } endpoint
         && IsOfPodman(endpoint)
-        && _inspected.Endpoints.GetValueOrDefault(id) is not { IsJoined: true }
+        && _attempted.Endpoints.GetValueOrDefault(id) is not { IsJoined: true }
         && File.Exists(socket);
 
     /// <summary>Returns whether the endpoint's container is known to have <c>--dns</c>.</summary>
@@ -95,6 +104,7 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
         var view = Models.View.Current;
         if (!File.Exists(socket))
         {
+            _attempted = view;
             SetHealth(SortedMap<EndpointId, string>.Empty);
             return;
         }
@@ -112,8 +122,16 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
             }
         }
 
-        foreach (var id in includesHealth ? due.Union(Health.Current.Keys) : due)
-            await Inspect(api, id, view);
+        try
+        {
+            foreach (var id in includesHealth ? due.Union(Health.Current.Keys) : due)
+                await Inspect(api, id, view);
+        }
+        finally
+        {
+            _attempted = view;
+        }
+
         _inspected = view;
         var adopted = Models.Adopted.GetIncomplete(view).Where(e => e is { IsHandedOver: false, Names.IsEmpty: true });
         foreach (var endpoint in adopted.Where(e => !_inspectedAdoptions.Contains(e.Endpoint)))
@@ -159,12 +177,12 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
 
     private async Task Run(CancellationToken stop)
     {
-        var change = Task.WhenAny(Models.View.NextChange, Models.Adopted.NextChange);
+        _change = Task.WhenAny(Models.View.NextChange, Models.Adopted.NextChange);
         var includesHealth = _healthDue.IsCompleted;
         await Inspect(includesHealth).WaitAsync(stop);
         if (includesHealth && Health.Current.Count > 0)
             _healthDue = Task.Delay(HealthInterval, stop);
-        await (Health.Current.Count > 0 ? Task.WhenAny(change, _healthDue) : change).WaitAsync(stop);
+        await (Health.Current.Count > 0 ? Task.WhenAny(_change, _healthDue) : _change).WaitAsync(stop);
     }
 
     private async Task Inspect(DockerApi api, EndpointId id, HostView view)
