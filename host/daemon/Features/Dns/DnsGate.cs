@@ -146,8 +146,9 @@ internal sealed class DnsGate(DnsServer dns, ContainerSockets sockets, bool isDo
     private bool IsInspected(EndpointId endpoint) =>
         Models.DockerContainers.Current?.ByEndpoint.ContainsKey(endpoint) != false && !IsUnnamed(endpoint);
 
+    /// <summary>The join records only the runtime, and the inspection adds the other names.</summary>
     private bool IsUnnamed(EndpointId endpoint) =>
-        Models.View.Current.Endpoints.GetValueOrDefault(endpoint) is { Names.Runtime: "" };
+        Models.View.Current.Endpoints.GetValueOrDefault(endpoint) is { Names.ContainerId: "" };
 
     private LookupPolicy? GetPolicyOfEndpoints() =>
         Endpoints.Select(State.GetFilter).OfType<DnsFilter>().ToImmutableArray() is { IsEmpty: false } filters
