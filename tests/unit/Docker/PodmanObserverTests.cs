@@ -52,6 +52,27 @@ public sealed class PodmanObserverTests : DockerPluginTestBase
         File.Delete(path);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Lookups_wait_until_a_failing_service_has_described_the_container(bool closesConnection)
+    {
+        await Join(new() { Runtime = EndpointNames.Podman, ContainerId = ContainerId });
+        const string Request = $"GET /containers/{ContainerId}/json";
+        await using var podman = await FakeNode.Start();
+        podman.On(Request, """{"message":"database is locked"}""", status: 500);
+        if (closesConnection)
+            podman.On(Request, http => Task.Run(http.Abort));
+        var inspector = new PodmanObserver(new(Node.DaemonNode, "podman"), Node.Context, podman.Socket);
+
+        await Assert.ThrowsAsync<HttpRequestException>(() => inspector.Inspect(includesHealth: true));
+        Assert.True(inspector.IsPending(Joined.Endpoint));
+
+        podman.On(Request, $$"""{"Id":"{{ContainerId}}","Name":"/web","NetworkSettings":{} }""");
+        await inspector.Inspect(includesHealth: true);
+        Assert.False(inspector.IsPending(Joined.Endpoint));
+    }
+
     [Fact]
     public async Task Unhealthy_container_is_not_ready_until_it_recovers()
     {

@@ -24,7 +24,7 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
     private readonly HashSet<EndpointId> _inspectedAdoptions = [];
     private HostView _inspected = HostView.Empty;
 
-    /// <summary>The view of the last inspection that ended, even with a failure.</summary>
+    /// <summary>The view of the last inspection that succeeded or found no service.</summary>
     private volatile HostView _attempted = HostView.Empty;
     private volatile ImmutableHashSet<EndpointId> _withServers = [];
     private Task _healthDue = Task.CompletedTask;
@@ -86,8 +86,8 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
     }
 
     /// <summary>
-    /// Returns whether the endpoint's Compose project, if it has one, is still to be read. After a failure it is not,
-    /// because a stopped service leaves its socket behind.
+    /// Returns whether the endpoint's Compose project, if it has one, is still to be read. After a refused connection
+    /// it is not, because a stopped service leaves its socket behind.
     /// </summary>
     public bool IsPending(EndpointId id) =>
         Models.View.Current.Endpoints.GetValueOrDefault(id) is { Names.Project: "" } endpoint
@@ -127,12 +127,13 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
             foreach (var id in includesHealth ? due.Union(Health.Current.Keys) : due)
                 await Inspect(api, id, view);
         }
-        finally
+        catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ConnectionError)
         {
             _attempted = view;
+            throw;
         }
 
-        _inspected = view;
+        _attempted = _inspected = view;
         var adopted = Models.Adopted.GetIncomplete(view).Where(e => e is { IsHandedOver: false, Names.IsEmpty: true });
         foreach (var endpoint in adopted.Where(e => !_inspectedAdoptions.Contains(e.Endpoint)))
         {
