@@ -79,6 +79,9 @@ internal sealed class RemotePeer
     /// <summary>Returns whether the given instance of the peer has a connection to this host.</summary>
     public bool IsConnectedFrom(int uid) => _inbound is { IsOpen: true } inbound && (int)inbound.PeerUid == uid;
 
+    /// <summary>Returns whether the last handshake at this address was with another instance.</summary>
+    public bool HasReplaced(int uid) => (_inbound ?? _outbound) is { } last && (int)last.PeerUid != uid;
+
     public void OnConnecting(Address address)
     {
         DialedAddress ??= address.WithProtocol($"akka.{address.Protocol}");

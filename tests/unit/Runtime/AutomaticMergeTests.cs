@@ -121,4 +121,23 @@ public sealed class AutomaticMergeTests : MergeScenario
         await H3.Join("web", "c");
         await WaitForRoutes(H1, H2, H3);
     }
+
+    [Fact]
+    [Trait("run", "full")]
+    public async Task Host_does_not_use_another_clusters_registry_at_the_address_of_its_own()
+    {
+        await using var reinstalled = new ClusterHost("h1", "10.0.0.1", H4.Port) { Machine = "m1", AutoMerge = false };
+        await Task.WhenAll(FormCluster(H1, H2), FormCluster(reinstalled));
+        await reinstalled.Stop();
+
+        // H2 has not noticed the failure when the other registry starts.
+        await H1.Kill();
+        reinstalled.Port = H1.Port;
+        await Restart(reinstalled, reinstalled);
+        _ = H2.Ask(TestNode.BuildCreate("db", "10.2.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")));
+        await WaitForConflict(reinstalled, "are in different clusters");
+
+        var catalogue = reinstalled.ReadModels.Catalogue.Current;
+        Assert.Equal((1, 1), (catalogue.Hosts.Count, catalogue.Networks.Count));
+    }
 }

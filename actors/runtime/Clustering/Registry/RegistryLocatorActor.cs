@@ -1,5 +1,6 @@
 using Akka.Cluster;
 using Akka.Remote;
+using IpvlanActors.Client.Remoting;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Registry;
@@ -146,6 +147,10 @@ internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscri
     {
         var roster = _roster.Current;
         if (roster.Registry is not { } member || !IsAt(registry, member))
+            return;
+
+        // Until the member counts as unreachable, a new process at its address can answer for another cluster.
+        if (PeerTable.Of(Context.System).Find(member.Address)?.HasReplaced(member.Id.Uid) == true)
             return;
         if (roster.IsSelfMember)
             Context.Watch(registry);
